@@ -20,8 +20,8 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 
 from benchmarks.recordings import record
+from tracekit.analysis.parts.splits import parquet_splits
 from tracekit.exports.jsonl import write
-from tracekit.parts.splits import parquet_splits
 
 RECORDING, PLANTED = "raft-large-broken.parquet", b'"planted"'
 BLOCK, PIECE_ROWS = 1 << 18, 250_000

@@ -19,7 +19,7 @@ from playwright.sync_api import sync_playwright
 
 from benchmarks.recordings import record
 from tests.report.browser import NAMES
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.inputs.reading import read_trace
 from tracekit.report.html import write_report

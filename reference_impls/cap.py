@@ -9,7 +9,7 @@ from __future__ import annotations
 import argparse
 from collections import Counter
 
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.protocols import Protocol, Simulation, protocols
 
 CLIENT_CLAIMS = ("consistency.", "session.", "dht.")

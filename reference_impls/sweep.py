@@ -35,7 +35,7 @@ def main() -> int:
 
 def judge(name: str, simulation: Simulation) -> tuple[int, str, list[str], list[str]]:
     """Simulates one run. Returns its event count, its verdict, and its violated and unknown required checks."""
-    from tracekit.analysis import analyze
+    from tracekit.analysis.whole import analyze
 
     trace = protocols()[name].simulate(simulation, None)
     result = analyze(trace)

@@ -11,7 +11,7 @@ from pathlib import Path
 from recipes import SAMPLES
 from recipes.sample import FOLDER, Sample
 
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.results import Result
 from tracekit.trace.parquet import read_parquet, to_table, write_parquet

@@ -16,7 +16,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from tracekit import pages
+from tracekit.base import pages
 from tracekit.base.words import wrapped
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks

@@ -21,16 +21,9 @@ from tracekit.trace.recorder import Recorder
 
 ROOT = Path(__file__).parents[1]
 
-LAYERS = re.findall(r"`(\w+)(?:/|\.py)`", " ".join(
-    re.findall(r"(?m)^\| \d+ \| (.+?) \|", (ROOT / "docs/development/architecture.md").read_text("utf-8"))
-))  # fmt: skip
+PAGE = (ROOT / "docs/development/architecture.md").read_text("utf-8")
+LAYERS = re.findall(r"`(\w+)(?:/|\.py)`", " ".join(re.findall(r"(?m)^\| \d+ \| (.+?) \|", PAGE)))
 """The packages and modules of tracekit, as the docs list them. Each may import only those before it."""
-
-UPWARD = {
-    ("results", "report"): "a result can print itself, and write its own report",
-    ("consistency", "registry"): "it looks up checks by name",
-    ("isolation", "registry"): "it looks up checks by name",
-}
 
 MODULES = {
     ".".join(path.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__"): path
@@ -44,12 +37,12 @@ def syntax_of(path: Path) -> ast.Module:
     return ast.parse(path.read_text("utf-8"))
 
 
-def imports_of(path: Path) -> Iterator[tuple[int, str]]:
-    """Every module that is imported outside of ``if TYPE_CHECKING``, also inside functions."""
+def imports_of(path: Path, for_types: bool = False) -> Iterator[tuple[int, str]]:
+    """Every module that is imported, also inside functions. for_types: also under ``if TYPE_CHECKING``."""
     nodes: list[ast.AST] = [syntax_of(path)]
     while nodes:
         match node := nodes.pop():
-            case ast.If(test=ast.Name(id="TYPE_CHECKING")):
+            case ast.If(test=ast.Name(id="TYPE_CHECKING")) if not for_types:
                 nodes += node.orelse
             case ast.Import():
                 yield from ((node.lineno, alias.name) for alias in node.names)
@@ -62,11 +55,11 @@ def imports_of(path: Path) -> Iterator[tuple[int, str]]:
                 nodes += ast.iter_child_nodes(node)
 
 
-def sibling_imports() -> dict[str, dict[str, set[str]]]:
+def sibling_imports(for_types: bool = False) -> dict[str, dict[str, set[str]]]:
     """For each package, which of its children import which. Its own ``__init__`` counts as a child."""
     graphs: dict[str, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
     for module, path in MODULES.items():
-        for name in {name for _, name in imports_of(path) if name in MODULES and name != module}:
+        for name in {name for _, name in imports_of(path, for_types) if name in MODULES and name != module}:
             importer, imported = [*module.split("."), "__init__"], [*name.split("."), "__init__"]
             depth = next(k for k, parts in enumerate(zip(importer, imported, strict=False)) if parts[0] != parts[1])
             graphs[".".join(importer[:depth])][importer[depth]].add(imported[depth])
@@ -76,18 +69,21 @@ def sibling_imports() -> dict[str, dict[str, set[str]]]:
 GRAPHS = sibling_imports()
 
 
-def test_the_docs_list_every_package_once() -> None:
-    assert sorted(LAYERS) == sorted({name.split(".")[1] for name in MODULES if name.startswith("tracekit.")})
+def test_the_diagram_and_the_table_list_every_package_once() -> None:
+    listing = sorted({path.relative_to(ROOT).parts[1].removesuffix(".py") for path in ROOT.glob("tracekit/**/*.py")})
+    diagram = PAGE.split("```")[1]
+    assert sorted(re.findall(r"(\w+)(?:/|\.py)", diagram)) == listing
+    assert sorted(LAYERS) == listing
 
 
 def test_imports_go_down_the_layers() -> None:
     upward = {
         (importer, imported)
-        for importer, all_imported in GRAPHS["tracekit"].items()
+        for importer, all_imported in sibling_imports(for_types=True)["tracekit"].items()
         for imported in all_imported
-        if imported == "__init__" or LAYERS.index(imported) > LAYERS.index(importer)
+        if LAYERS.index(imported) > LAYERS.index(importer)
     }
-    assert upward == UPWARD.keys()
+    assert not upward
 
 
 @pytest.mark.parametrize("package", sorted(GRAPHS.keys() - {"tracekit"}), ids=lambda name: name or "top")
@@ -111,8 +107,8 @@ def users_of(pattern: str, *packages: str) -> set[str]:
 
 
 def test_one_module_says_what_a_recording_lacks() -> None:
-    judges = ("rules", "checks", "consistency", "isolation", "monitors", "analysis")
-    assert users_of(r"\.coverage$|run\.partial$|trace\.complete$", *judges) == {"rules.gaps"}
+    judges = ("checks", "monitors", "analysis.whole")
+    assert users_of(r"\.coverage$|run\.partial$|trace\.complete$", *judges) == {"checks.rules.gaps"}
 
 
 def test_one_module_runs_a_users_file() -> None:
@@ -122,7 +118,7 @@ def test_one_module_runs_a_users_file() -> None:
 
 
 def test_commands_and_functions_do_not_join_logs_themselves() -> None:
-    assert not users_of(r"^tracekit\.trace\.join$", "api", "queries", "ci", "cli", "testing", "report")
+    assert not users_of(r"^tracekit\.trace\.join$", "api", "explain.queries", "cli", "testing", "report")
     joiners = {name for name, path in MODULES.items() if "join(align(" in path.read_text("utf-8")}
     assert joiners == {"tracekit.inputs.runs", "tracekit.inputs.sources"}
 

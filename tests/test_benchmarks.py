@@ -9,7 +9,7 @@ from benchmarks import large, raft
 from benchmarks.__main__ import LINEAR, LINES, SAMPLE, Line, compare
 from benchmarks.recordings import RECORDINGS, record
 from benchmarks.workloads import WORKLOADS
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.cli.main import main
 from tracekit.inputs.reading import read_trace
 

@@ -12,11 +12,12 @@ import pytest
 
 import tracekit
 from tests.corpora import WANTED, corpus, manifest, verdict_of
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
+from tracekit.api.result import Result
 from tracekit.execution import Execution, Options
 from tracekit.inputs.reading import read_traces
 from tracekit.mappings.mapped import read_mapped
-from tracekit.results import Result, Verdict
+from tracekit.results import Verdict
 from tracekit.trace.columns import ListColumn
 from tracekit.trace.join import join
 from tracekit.trace.schema import Kind

@@ -437,7 +437,7 @@ class TestParquet:
         pq.write_table(table, "whole.parquet", store_schema=False)
         script = f"""
 import pathlib, resource, tracekit
-from tracekit.parts.estimate import file_bytes
+from tracekit.analysis.parts.estimate import file_bytes
 resource.setrlimit(resource.RLIMIT_DATA, ({1000 * MB},) * 2)
 data, path = pathlib.Path("whole.parquet").read_bytes(), pathlib.Path("flipped.parquet")
 for at in range(len(data) - 8 - int.from_bytes(data[-8:-4], "little"), len(data)):

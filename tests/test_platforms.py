@@ -98,7 +98,7 @@ def test_every_command_without_unix() -> None:
 
 def test_large_runs_without_unix(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TRACEKIT_CACHE", "cache")
-    python("-m", "tests.parts.compare", "--seed", "1", str(ROOT / "sample_traces/raft-figure8.parquet"))
+    python("-m", "tests.analysis.parts.compare", "--seed", "1", str(ROOT / "sample_traces/raft-figure8.parquet"))
     python(
         "-c", "from tracekit.kernels.engine import kernels; assert kernels('order', 10**9).extent(b'ab', b'')[1] == 98"
     )

@@ -21,7 +21,7 @@ from benchmarks import recordings
 from benchmarks.workloads.objects import registers
 from benchmarks.workloads.schedule import Schedule
 from tracekit import Execution, Recorder, Run, TracekitError, Verdict, analyze, read_trace
-from tracekit.consistency.causal.order import chains_of
+from tracekit.checks.consistency.causal.order import chains_of
 from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.registry import exports
 from tracekit.report.html.charts import messages

@@ -13,7 +13,7 @@ import pyarrow.parquet as pq
 import pytest
 
 from sample_traces import recipes
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.registry import checks
 from tracekit.trace.parquet import read_parquet, to_table
 

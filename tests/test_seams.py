@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 import tracekit
+from tests.explain.queries.test_sql import printed
 from tests.manual import ROOT
-from tests.queries.test_sql import printed
 from tests.test_api import STALE
 from tracekit import CheckFailed, Recorder, TracekitError, assert_holds
 

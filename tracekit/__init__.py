@@ -16,15 +16,16 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from tracekit.api import analyze
-    from tracekit.errors import CheckFailed, TracekitError
+    from tracekit.api.result import CheckFailed, Result
+    from tracekit.api.show import show
+    from tracekit.api.shrink import shrink
+    from tracekit.api.sql import sql
+    from tracekit.errors import TracekitError
     from tracekit.execution import Execution, Options
     from tracekit.history.intervals import Operation
     from tracekit.inputs.reading import read_trace, read_traces
     from tracekit.order import cuts, predicates
-    from tracekit.queries import sql
-    from tracekit.report.notebook import show
-    from tracekit.results import CheckResult, Result, Verdict, Violation
-    from tracekit.shrinking import shrink
+    from tracekit.results import CheckResult, Verdict, Violation
     from tracekit.testing import assert_holds, assert_linearizable
     from tracekit.trace.parquet import write_parquet
     from tracekit.trace.recorder import Recorder
@@ -35,18 +36,18 @@ _HOMES = {
     "analyze": "tracekit.api",
     "assert_holds": "tracekit.testing",
     "assert_linearizable": "tracekit.testing",
-    "CheckFailed": "tracekit.errors",
+    "CheckFailed": "tracekit.api.result",
     "Operation": "tracekit.history.intervals",
     "TracekitError": "tracekit.errors",
     "Execution": "tracekit.execution",
     "Options": "tracekit.execution",
     "read_trace": "tracekit.inputs.reading",
     "read_traces": "tracekit.inputs.reading",
-    "shrink": "tracekit.shrinking",
-    "sql": "tracekit.queries",
-    "show": "tracekit.report.notebook",
+    "shrink": "tracekit.api.shrink",
+    "sql": "tracekit.api.sql",
+    "show": "tracekit.api.show",
     "CheckResult": "tracekit.results",
-    "Result": "tracekit.results",
+    "Result": "tracekit.api.result",
     "Verdict": "tracekit.results",
     "Violation": "tracekit.results",
     "write_parquet": "tracekit.trace.parquet",

@@ -8,10 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from enum import StrEnum
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from tracekit.results import Result
 
 
 class ErrorKind(StrEnum):
@@ -77,16 +73,6 @@ class TracekitError(Exception):
                 lines.append(f"  {label:<{width}} {first}")
                 lines.extend(" " * (width + 3) + line for line in rest)
         return "\n".join(lines)
-
-
-class CheckFailed(AssertionError):
-    """The caller asserted that a run holds, but it is violated or unknown. `result` has the findings."""
-
-    __module__ = "tracekit"
-
-    def __init__(self, explanation: str, result: Result | None = None) -> None:
-        super().__init__(explanation)
-        self.result = result
 
 
 def nearest(name: str, known: Iterable[str], count: int = 3) -> list[str]:

@@ -30,7 +30,6 @@ from tracekit.vocabulary import describe, domain_fields
 
 if TYPE_CHECKING:
     from tracekit.base.arrays import Bool
-    from tracekit.monitors.loading import MonitorSource
 
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Any])
@@ -68,7 +67,7 @@ class Options:
     never: tuple[str, ...] = ()
     inevitable: tuple[str, ...] = ()
     causality: str = "sessions"
-    monitors: tuple[MonitorSource, ...] = ()
+    monitors: tuple[object, ...] = ()
     listed: int = 20
 
 

@@ -13,18 +13,21 @@ from fnmatch import fnmatchcase
 from functools import cache, partial
 from types import ModuleType
 
+from tracekit.base.pages import page_names
 from tracekit.base.plugins import installed, named
+from tracekit.checks.rules.check import REGISTERED, Check, check
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Options
 from tracekit.exports.export import Export
 from tracekit.formats.format import Format
-from tracekit.pages import page_names
-from tracekit.rules.check import REGISTERED, Check, check
 
 __all__ = [
     "Check", "Export", "Format", "check", "check_names", "checks", "checks_about", "exports", "find_check", "formats",
     "monitor_checks", "select_checks",
 ]  # fmt: skip
+
+IMPORTED_ON_USE = ("tracekit.checks.rules.", "tracekit.checks.isolation.")
+"""The packages that are not scanned for checks. Most runs need few of their modules."""
 
 
 def checks() -> Mapping[str, Check]:
@@ -36,7 +39,8 @@ def checks_about(topics: Set[str]) -> Mapping[str, Check]:
     """The checks that may apply to a run with these `Execution.topics`, in order of name. No others are imported."""
     from tracekit.checks import IMPORTED_FOR
 
-    return _checks_outside(tuple(f"tracekit.{name}." for name, some in IMPORTED_FOR.items() if topics.isdisjoint(some)))
+    unrelated = [name for name, needed in IMPORTED_FOR.items() if topics.isdisjoint(needed)]
+    return _checks_outside(tuple(f"tracekit.checks.{name}." for name in unrelated))
 
 
 def check_names() -> list[str]:
@@ -51,8 +55,8 @@ def find_check(name: str) -> Check | None:
 
 @cache
 def _checks_outside(skipped: tuple[str, ...]) -> Mapping[str, Check]:
-    for name in ("tracekit.checks", "tracekit.consistency", "tracekit.isolation.checks"):
-        _import_all(name, skipped)
+    _import_all("tracekit.checks", (*skipped, *IMPORTED_ON_USE))
+    _import_all("tracekit.checks.isolation.checks", skipped)
     # Leave out skipped checks even if they were imported, so that an analysis does not depend on earlier ones.
     own = {name: c for name, c in REGISTERED.items() if not f"{c.run.__module__}.".startswith(skipped)}
     return dict(sorted((own | _plugged_checks()).items()))

@@ -1,27 +1,18 @@
-"""What an analysis found: verdicts as values, each with the evidence that it rests on.
+"""What a check found: a verdict as a value, with the evidence that it rests on.
 
-The JSON form is a contract, ``tracekit.result/1``; its schema ships as ``tracekit/result.schema.json``.
+The JSON form is part of a contract, ``tracekit.result/1``; its schema ships as ``tracekit/result.schema.json``.
 """
 
 from __future__ import annotations
 
-import os
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from tracekit.base.field_order import rejects_old_order
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Link, code_of, facts_of
-from tracekit.errors import CheckFailed, TracekitError, nearest
-from tracekit.trace.accounts import Account
-from tracekit.trace.guesses import guesses_among
-
-if TYPE_CHECKING:
-    import pandas as pd
-
-    from tracekit.execution import Execution
 
 
 class Verdict(StrEnum):
@@ -35,14 +26,6 @@ class Verdict(StrEnum):
     def __bool__(self) -> bool:
         """True only for HOLDS, so that ``assert result.verdict`` is safe."""
         return self == "holds"
-
-
-EXIT_CODES: Mapping[Verdict, int] = {
-    Verdict.HOLDS: 0,
-    Verdict.VIOLATED: 1,
-    Verdict.UNKNOWN: 3,
-    Verdict.NOT_APPLICABLE: 3,
-}
 
 
 @immutable_value
@@ -271,7 +254,7 @@ class CheckResult:
             "method": self.method,
             "seconds": round(self.seconds, 6),
             "reasons": list(self.reasons),
-            "reason_codes": _codes(self.reasons),
+            "reason_codes": codes_json(self.reasons),
             "tried": list(self.tried),
             "suspected": [violation_json(v) for v in self.suspected],
             "certificate": self.certificate,
@@ -285,7 +268,8 @@ class CheckResult:
         }
 
 
-def _codes(statements: tuple[str, ...]) -> list[str]:
+def codes_json(statements: tuple[str, ...]) -> list[str]:
+    """The stable code of each statement."""
     return [str(code_of(statement)) for statement in statements]
 
 
@@ -334,187 +318,3 @@ def _steps_json(steps: Sequence[Step]) -> list[dict[str, Any]]:
         {"event": s.event, "text": s.text, "after": s.after, "tie": s.tie, "message": s.message and list(s.message)}
         for s in steps
     ]
-
-
-@immutable_value
-class TraceSummary:
-    """A summary of the trace that a result is about."""
-
-    path: str
-    digest: str
-    events: int
-    processes: tuple[str, ...]
-    set_aside: int
-    set_aside_counts: Mapping[str, int]
-    set_aside_first: tuple[Mapping[str, Any], ...]
-    title: str
-    accounts: tuple[Account, ...] = ()
-
-    def to_json(self) -> dict[str, Any]:
-        """The trace's part of the JSON contract."""
-        return {
-            "path": self.path,
-            "digest": self.digest,
-            "events": self.events,
-            "processes": list(self.processes),
-            "title": self.title,
-            "inputs": [account.to_json() for account in self.accounts],
-            "set_aside": {
-                "count": self.set_aside,
-                "reasons": dict(self.set_aside_counts),
-                "first": [dict(entry) for entry in self.set_aside_first],
-            },
-        }
-
-
-@immutable_value
-class Cutting:
-    """How a large run was cut for some checks.
-
-    Attributes
-    ----------
-    cut: such as ``by key``, ``in time`` or ``whole``.
-    parts, largest: how many parts there were, and the events in the largest one.
-    horizon: for a cut in time, how many recent events each part handed on to the next in any case.
-    """
-
-    cut: str
-    checks: tuple[str, ...]
-    parts: int
-    largest: int
-    horizon: int | None = None
-
-    def to_json(self) -> dict[str, Any]:
-        """The cut's part of the JSON contract."""
-        return vars(self) | {"checks": list(self.checks)}
-
-
-@dataclass(frozen=True)
-class Result:
-    """The outcome of one analysis of one trace."""
-
-    trace: TraceSummary
-    checks: tuple[CheckResult, ...]
-    rests_on: tuple[str, ...]
-    not_checked: tuple[str, ...] = ()
-    broken_assumptions: tuple[str, ...] = ()
-    seconds: float = 0.0
-    tool: str = ""
-    command: str = ""
-    again: str | None = None
-    ladder: str = ""
-    """The strongest consistency models that hold and the weakest that fail, in one line."""
-    execution: Execution | None = field(default=None, compare=False)
-    """The run, for pictures and queries. `tracekit.analyze` keeps it; sweeps over thousands of runs do not."""
-    notes: tuple[str, ...] = field(default=(), kw_only=True)
-    """What was left out beside the run's files: skipped files, and settings whose paths match nothing."""
-    cuts: tuple[Cutting, ...] = field(default=(), kw_only=True)
-    """How the run was cut into parts. It is empty if the run was analyzed whole."""
-
-    @property
-    def required(self) -> tuple[CheckResult, ...]:
-        """The checks that decide."""
-        return tuple(c for c in self.checks if c.required)
-
-    @property
-    def verdict(self) -> Verdict:
-        """VIOLATED if a required check is. UNKNOWN if one is undecided or nothing was examined. Otherwise HOLDS."""
-        verdicts = [c.verdict for c in self.required]
-        if Verdict.VIOLATED in verdicts:
-            return Verdict.VIOLATED
-        decided = [v for v in verdicts if v is not Verdict.NOT_APPLICABLE]
-        if not decided or Verdict.UNKNOWN in decided:
-            return Verdict.UNKNOWN
-        return Verdict.HOLDS
-
-    @property
-    def exit_code(self) -> int:
-        """0 if the run holds, 1 if it is violated, and 3 if it is unknown."""
-        return EXIT_CODES[self.verdict]
-
-    def __bool__(self) -> bool:
-        """``assert tracekit.analyze("run.parquet")`` passes if the run holds, and only then."""
-        return self.verdict is Verdict.HOLDS
-
-    @property
-    def violations(self) -> tuple[Violation, ...]:
-        """The first few violations of each required check, causes first. `CheckResult.violations_total` counts all."""
-        checks = sorted(self.required, key=lambda check: check.position)
-        return tuple(replace(violation, check=c.check) for c in checks for violation in c.violations)
-
-    def __getitem__(self, name: str) -> CheckResult:
-        """What one check found. Raises KeyError if it was not run."""
-        found = {c.check: c for c in self.checks}
-        if name not in found:
-            others = ", ".join(nearest(str(name), found) or found) or "none"
-            raise KeyError(f"{name} was not run; the checks that were run include {others}")
-        return found[name]
-
-    def __iter__(self) -> Iterator[str]:
-        """The names of the checks that were run."""
-        return (c.check for c in self.checks)
-
-    def raise_for_violation(self) -> None:
-        """Raises `CheckFailed`, with the terminal's text, unless the run holds. Unknown is never a pass."""
-        __tracebackhide__ = True
-        if not self:
-            from tracekit.report.terminal import headline
-
-            raise CheckFailed(f"{headline(self)}\n\n{self}", self)
-
-    def to_pandas(self) -> pd.DataFrame:
-        """A row for each check, by name: verdict, required, violations, examined, summary, seconds."""
-        from tracekit.report.notebook import data_frame
-
-        return data_frame(self)
-
-    def write_html(self, path: str | os.PathLike[str]) -> None:
-        """Writes the interactive report, one file that needs no network. Raises TracekitError TK109 if it cannot."""
-        from tracekit.report.html import write_report
-
-        write_report(self, self.require_execution(), path)
-
-    def require_execution(self) -> Execution:
-        """Returns `execution`. Raises TracekitError TK320 if it was not kept."""
-        if self.execution is None:
-            raise TracekitError(
-                "TK320", "this result does not include its run", help="use a result that tracekit.analyze returns"
-            )
-        return self.execution
-
-    def __str__(self) -> str:
-        from tracekit.report.terminal import render
-
-        return render(self)
-
-    def __repr__(self) -> str:
-        from tracekit.report.terminal import outline
-
-        return outline(self)
-
-    def _repr_html_(self) -> str:
-        from tracekit.report.notebook import summary
-
-        return summary(self)
-
-    def to_json(self) -> dict[str, Any]:
-        """The result as the JSON contract ``tracekit.result/1``."""
-        return {
-            "schema": "tracekit.result/1",
-            "tool": self.tool,
-            "command": self.command,
-            "verdict": str(self.verdict),
-            "seconds": round(self.seconds, 6),
-            "trace": self.trace.to_json(),
-            "rests_on": list(self.rests_on),
-            "rests_on_codes": _codes(self.rests_on),
-            "guesses": [guess.to_json() for guess in guesses_among(self.rests_on)],
-            "notes": list(self.notes),
-            "cuts": [cut.to_json() for cut in self.cuts],
-            "not_checked": list(self.not_checked),
-            "broken_assumptions": list(self.broken_assumptions),
-            "broken_assumption_codes": _codes(self.broken_assumptions),
-            "again": self.again,
-            "ladder": self.ladder,
-            "checks": [c.to_json() for c in self.checks],
-        }

@@ -11,8 +11,8 @@ from importlib import import_module
 from typing import Any
 
 from docs.generate.markdown import inline
+from tracekit.base.pages.manual import read_page
 from tracekit.order.happens_before import HappensBefore
-from tracekit.pages.manual import read_page
 
 INTRODUCTION = """# Python API
 

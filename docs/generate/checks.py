@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import groupby
 
 from docs.generate.markdown import table
-from tracekit.pages import page_file
+from tracekit.base.pages import page_file
 from tracekit.registry import checks
 
 INTRODUCTION = """# Checks

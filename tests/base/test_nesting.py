@@ -8,7 +8,7 @@ import pyarrow.parquet as pq
 import pytest
 
 import tracekit
-from tests.ci.conftest import analyze
+from tests.report.ci.conftest import analyze
 from tracekit.trace.parquet import to_table
 
 pytestmark = pytest.mark.parametrize("levels", [300, 900, 990, 100_000])

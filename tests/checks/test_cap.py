@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from tests.examples import recording
 from tests.oracle import cap as oracle
 from tests.strategies import examples
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.protocols import Simulation, protocols
 from tracekit.results import CheckResult
 from tracekit.trace.builder import TraceBuilder

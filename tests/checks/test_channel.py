@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from tests.oracle import order
 from tests.strategies import PROCESSES, examples, executions, recordings, trace_of, with_seq
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder

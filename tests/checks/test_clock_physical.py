@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from tests.oracle import order
 from tests.strategies import PROCESSES, examples, executions, with_seq
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.kernels import engine
 from tracekit.order.skew import UNDECLARED, Skew

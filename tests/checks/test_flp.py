@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from tests.oracle import consensus as oracle
 from tests.strategies import examples, executions
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.cli.main import tracekit_command
 from tracekit.execution import Execution, Options
 from tracekit.order.beginning import common_beginning

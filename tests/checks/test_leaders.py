@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 import tracekit
+from tests.analysis.parts.compare import in_parts
 from tests.examples import recording
-from tests.parts.compare import in_parts
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.parquet import read_parquet
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.execution import Options
 from tracekit.results import Verdict

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.strategies import PROCESSES, examples, executions, with_seq
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder

@@ -10,11 +10,11 @@ import click
 import pytest
 from click.testing import CliRunner
 
+from tracekit.base.pages.manual import contents, manual, read_page
 from tracekit.cli import completion
 from tracekit.cli.explain import OTHER_TOPICS, command
 from tracekit.cli.list_ import command as list_command
 from tracekit.inputs.samples import GROUPS, samples
-from tracekit.pages.manual import contents, manual, read_page
 from tracekit.report.markdown import render
 
 

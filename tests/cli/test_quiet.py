@@ -14,17 +14,17 @@ from tracekit.report.terminal import render
 
 WAITING = """
 import sys, time
-import tracekit.analysis
+import tracekit.analysis.whole
 from tracekit.cli.main import main
 
-run = tracekit.analysis._run
+run = tracekit.analysis.whole._run
 
 def wait(*arguments):
-    tracekit.analysis._run = run
+    tracekit.analysis.whole._run = run
     print("checking", file=sys.stderr, flush=True)
     time.sleep(60)
 
-tracekit.analysis._run = wait
+tracekit.analysis.whole._run = wait
 main()
 """
 SLOW_READER = """

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.cli.main import tracekit_command
 from tracekit.errors import TracekitError
 from tracekit.trace.parquet import read_parquet

@@ -70,7 +70,7 @@ def load(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Callable[[
     caches = [value for value in vars(vocabulary).values() if hasattr(value, "cache_clear")]
     (tmp_path / "barrier.py").write_text(VOCABULARY, "utf-8")
     monkeypatch.setattr(vocabulary, "__path__", [*vocabulary.__path__, str(tmp_path)])
-    monkeypatch.setattr(importlib.import_module("tracekit.rules.check"), "REGISTERED", {})
+    monkeypatch.setattr(importlib.import_module("tracekit.checks.rules.check"), "REGISTERED", {})
     for cache in caches:
         cache.cache_clear()
 

@@ -9,8 +9,8 @@ import pytest
 from docs.generate import PAGES, REFERENCE, generate
 from docs.generate.cli import subcommands
 from tests.manual import BLOCK, ROOT
+from tracekit.base.pages.manual import linked_pages, manual, read_page
 from tracekit.cli.main import tracekit_command
-from tracekit.pages.manual import linked_pages, manual, read_page
 
 TOP = [ROOT / name for name in ("README.md", "CHANGELOG.md", "CONTRIBUTING.md")]
 MANUAL = sorted(ROOT.glob("docs/**/*.md"))

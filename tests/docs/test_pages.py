@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from tests.examples import found, recording
-from tracekit.analysis import analyze
-from tracekit.pages import HEADINGS, pages
+from tracekit.analysis.whole import analyze
+from tracekit.base.pages import HEADINGS, pages
 from tracekit.registry import checks
 
 

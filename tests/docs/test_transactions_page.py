@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from tracekit.consistency.ladder import IMPLIES
+from tracekit.checks.consistency.ladder import IMPLIES
 
 PAGE = (Path(__file__).parents[2] / "docs/guides/transactions.md").read_text()
 

@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 
 from tests.exports.traces import traces
 from tests.strategies import examples, executions, trace_of
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.cli.main import main
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution

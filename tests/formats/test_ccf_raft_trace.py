@@ -12,10 +12,10 @@ from hypothesis import given
 
 from tests.formats.fuzz import damaged, survives
 from tests.strategies import examples
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
+from tracekit.api.result import Result
 from tracekit.formats.ccf_raft_trace import FORMAT
 from tracekit.inputs.reading import read_trace
-from tracekit.results import Result
 from tracekit.trace.join import join
 
 NUMBERS = {"append_entries": 0, "append_entries_response": 1, "request_vote": 3, "request_vote_response": 4}

@@ -11,7 +11,7 @@ from hypothesis import given
 
 from tests.formats.fuzz import damaged, survives
 from tests.strategies import examples
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.formats.etcd.robustness import FORMAT
 from tracekit.inputs.reading import read_trace

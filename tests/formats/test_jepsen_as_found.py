@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 from tracekit import analyze
+from tracekit.api.result import Result
 from tracekit.errors import TracekitError
 from tracekit.formats import edn
 from tracekit.formats.jepsen import log
 from tracekit.inputs.reading import read_trace, read_traces
-from tracekit.results import Result
 
 HEADER = "2025-01-02 03:04:05,678{GMT}\tINFO\t[jepsen test runner] jepsen.core: Running test:\n"
 

@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 
 from tests.formats.fuzz import damaged, survives
 from tests.formats.sessions import FILES, Session, cobra_log, dbcop_bincode, dbcop_json, write
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.inputs.reading import read_trace
 from tracekit.registry import formats

@@ -17,7 +17,7 @@ from tests.corpora import corpus
 from tests.formats.fuzz import damaged, mistyped, survives
 from tests.formats.spans import KINDS, WRITERS, events, otlp, span, trace_of
 from tests.strategies import examples
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.cli.main import tracekit_command
 from tracekit.errors import TracekitError
 from tracekit.formats.tracing import otlp_protobuf

@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 from tests.formats.fuzz import damaged, survives
 from tests.formats.spans import WRITERS, events, jaeger, otlp, span, trace_of, zipkin_v2
 from tests.strategies import examples
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.formats.text import Rejects
 from tracekit.formats.tracing import json_records, otlp_json
 from tracekit.kernels import lanes

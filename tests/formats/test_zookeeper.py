@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 
 from tests.formats.fuzz import damaged, survives
 from tests.strategies import examples
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.formats.zookeeper import server_log as zookeeper_log
 from tracekit.formats.zookeeper import txnlog as zookeeper_txnlog

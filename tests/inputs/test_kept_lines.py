@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.analysis.parts.forcing import analyze, force_parts
 from tests.inputs.in_pieces import events
 from tests.mappings.test_systems import REAL, real
-from tests.parts.forcing import analyze, force_parts
 from tracekit.inputs.in_pieces import kept_lines
 from tracekit.inputs.in_pieces.kept_lines import KeptLines, read_sifted
 from tracekit.inputs.reading import read_traces

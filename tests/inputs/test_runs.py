@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import tracekit
-from tests.ci.conftest import leader, log, write
+from tests.report.ci.conftest import leader, log, write
 from tracekit.cli.main import main
 
 MAPPING = """

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import tracekit
-from tracekit.results import Result
+from tracekit.api.result import Result
 
 HEADER = "client,op,key,value,start,end"
 CALLS = 'process = "client"\nf = "op"\nkey = "key"\nargument = "value"\nanswer = "value"\n'

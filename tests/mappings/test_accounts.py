@@ -11,9 +11,9 @@ import pytest
 import tracekit
 from tests.damages import Line, text_of
 from tests.formats.logs import LOGS, OPERATION, Log, as_row, calls, clock
+from tracekit.api.result import Result
 from tracekit.base.spelling import is_near_miss
 from tracekit.errors import TracekitError
-from tracekit.results import Result
 
 RAFT, CALLS = LOGS["mapped-templates"], LOGS["mapped-text"]
 VERBS = ("acquired", "released")

@@ -12,7 +12,7 @@ from hypothesis import HealthCheck, given, settings
 
 from tests.corpora import corpus
 from tests.formats.fuzz import damaged, survives
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.mappings.mapped import read_mapped

@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 import tracekit
+from tracekit.api.result import Result
 from tracekit.errors import TracekitError
 from tracekit.mappings.shipped import FOLDER, signatures
-from tracekit.results import Result
 
 REAL = Path(__file__).parent / "systems"
 HEALTHY = sorted(folder.name for folder in REAL.iterdir() if "paused" not in folder.name)

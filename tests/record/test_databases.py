@@ -12,7 +12,7 @@ import psycopg
 import pytest
 
 from tests.record.support import ROOT, events, require, tracekit
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.inputs.reading import read_trace
 from tracekit.record.clients import without_passwords
 from tracekit.record.cluster import WAIT_LIMIT_S

@@ -22,7 +22,7 @@ from google.rpc.status_pb2 import Status
 
 from tests.formats.spans import events, otlp, span, trace_of
 from tests.manual import commands, shell, shows
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.cli.main import main
 from tracekit.errors import TracekitError
 from tracekit.inputs.reading import read_trace

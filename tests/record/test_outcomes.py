@@ -14,7 +14,7 @@ import pytest
 import requests
 import urllib3
 
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.record.clients import Rejected
 from tracekit.record.history import History, Session
 from tracekit.record.workloads import WORKLOADS, Call

@@ -13,7 +13,7 @@ import pytest
 
 from tests.record.servers import ShardedRedis
 from tests.record.support import events, require, tracekit
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.inputs.reading import read_trace
 from tracekit.record.clients import Target

@@ -9,11 +9,11 @@ from typing import Any
 
 import pytest
 
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
+from tracekit.api.result import Result
 from tracekit.record.history import History, Session
 from tracekit.record.versioned import VersionedClient
 from tracekit.record.workloads import WORKLOADS, Call, Supply
-from tracekit.results import Result
 from tracekit.trace.run import Run
 
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from tracekit.analysis import analyze
-from tracekit.blame import causes_first
+from tracekit.analysis.blame import causes_first
+from tracekit.analysis.whole import analyze
+from tracekit.api.result import Result
 from tracekit.protocols import protocols
-from tracekit.results import Result
 from tracekit.trace.trace import Trace
 
 EARLIER_RULE = {

@@ -16,7 +16,7 @@ from reference_impls.runtime.effects import Note, Send
 from reference_impls.runtime.process import Stable
 from tests.reference.blame import assert_blamed
 from tests.reference.oracle import rows_of
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.protocols import Simulation, protocols
 from tracekit.results import Verdict
 

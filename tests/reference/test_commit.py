@@ -19,7 +19,7 @@ from reference_impls.workloads.transactions import REST, Outcome, Request
 from tests.oracle import atomic_commit as oracle
 from tests.reference.blame import assert_blamed
 from tests.reference.oracle import rows_of
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.protocols import NETWORKS, Simulation, protocols
 from tracekit.results import Verdict
 

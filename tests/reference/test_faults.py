@@ -16,7 +16,7 @@ from reference_impls.runtime.network import MILLISECOND, SECOND, Network
 from reference_impls.runtime.reference import plan_of
 from reference_impls.runtime.schedule import Schedule
 from tests.reference.oracle import rows_of
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.protocols import Simulation
 from tracekit.trace.run import Run

@@ -32,7 +32,7 @@ from reference_impls.runtime.effects import Effect, Note, Persist, Reply, Send
 from reference_impls.runtime.process import Stable
 from tests.reference.blame import assert_blamed
 from tests.reference.oracle import rows_of
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.protocols import NETWORKS, Simulation, protocols
 from tracekit.results import Verdict
 

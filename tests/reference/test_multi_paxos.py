@@ -32,7 +32,7 @@ from tests.oracle import paxos, smr
 from tests.reference.blame import assert_blamed
 from tests.reference.idle import is_only_untested
 from tests.reference.oracle import rows_of
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.protocols import NETWORKS, Simulation, protocols
 from tracekit.results import Verdict
 from tracekit.trace.schema import Kind

@@ -38,7 +38,7 @@ from tests.oracle import pbft as oracle
 from tests.oracle import smr
 from tests.reference.blame import assert_blamed
 from tests.reference.oracle import rows_of
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.protocols import Simulation, protocols
 from tracekit.results import Verdict
 

@@ -13,7 +13,7 @@ from reference_impls.catalogue import designs
 from reference_impls.runtime.reference import declared, plan_of
 from tests.reference.blame import assert_blamed
 from tests.reference.idle import is_only_untested
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.cli.main import tracekit_command
 from tracekit.protocols import NETWORKS, Simulation, protocols
 from tracekit.registry import checks, select_checks

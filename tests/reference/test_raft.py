@@ -16,7 +16,7 @@ from reference_impls.workloads.kv import THINK
 from reference_impls.workloads.kv_workload import SETTLE
 from tests.reference.blame import assert_blamed
 from tests.reference.oracle import Replay, rows_of, stale_reads
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.protocols import NETWORKS, Simulation
 from tracekit.results import Verdict
 from tracekit.trace.schema import Kind

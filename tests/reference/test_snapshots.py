@@ -11,7 +11,7 @@ from reference_impls.workloads.bank import OPENING, Transfer
 from tests.oracle import snapshot as oracle
 from tests.reference.blame import assert_blamed
 from tests.reference.oracle import rows_of
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.protocols import NETWORKS, Simulation, protocols
 from tracekit.results import Verdict

@@ -33,7 +33,7 @@ from reference_impls.workloads.kv_store import Command
 from reference_impls.workloads.store_messages import Request, Response
 from tests.reference.blame import assert_blamed
 from tests.reference.oracle import rows_of, stale_reads
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.protocols import NETWORKS, Simulation, protocols
 from tracekit.results import Verdict
 from tracekit.trace.parquet import to_table

@@ -25,7 +25,7 @@ from reference_impls.runtime.tcp import processes, run
 from reference_impls.runtime.world import Stage
 from tests.reference.idle import is_only_untested
 from tests.reference.oracle import Replay, rows_of, stale_reads
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.protocols import Mutant, Simulation
 from tracekit.results import Verdict

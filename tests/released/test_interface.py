@@ -13,8 +13,8 @@ import pytest
 import tracekit
 from tests.released import surface
 from tracekit import CheckResult, Execution, Options, Run, api
+from tracekit.base.pages import pages
 from tracekit.base.statements import Code
-from tracekit.pages import pages
 
 HERE = Path(__file__).parent
 RELEASES = {path.stem.removeprefix("surface-"): json.loads(path.read_text()) for path in HERE.glob("surface-*.json")}

@@ -5,9 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 import tracekit
+from tracekit.analysis.result import TraceSummary
+from tracekit.api.result import Result
 from tracekit.base.statements import Link, Statement
 from tracekit.execution import Execution
-from tracekit.results import CheckResult, Result, TraceSummary, Violation
+from tracekit.results import CheckResult, Violation
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
 from tracekit.trace.trace import SetAside, SetAsides, Trace

@@ -16,6 +16,8 @@ from hypothesis import strategies as st
 
 from tests.report.runs import Script, figure8, hostile, quiet
 from tests.strategies import examples
+from tracekit.analysis.result import TraceSummary
+from tracekit.api.result import Result
 from tracekit.execution import Execution
 from tracekit.report.headline import tally, what_holds
 from tracekit.report.html.axis import in_order
@@ -25,7 +27,7 @@ from tracekit.report.html.data import Report
 from tracekit.report.html.packing import plain, visible
 from tracekit.report.html.page import inert
 from tracekit.report.times import Times
-from tracekit.results import CheckResult, Result, TraceSummary, Violation
+from tracekit.results import CheckResult, Violation
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.schema import Kind
 

@@ -15,12 +15,12 @@ import tracekit
 from tests.report.browser import Tab
 from tests.report.runs import HOSTILE, end_times_only
 from tests.report.test_data import SCHEMA
+from tracekit.api.result import Result
 from tracekit.cli.main import main
+from tracekit.explain.why import explain
 from tracekit.report.html import allowed
 from tracekit.report.html.data import Report
 from tracekit.report.html.leaders import leaders_picture
-from tracekit.results import Result
-from tracekit.why import explain
 
 SAMPLES = Path(__file__).parents[2] / "sample_traces"
 Opener = Callable[..., Result]

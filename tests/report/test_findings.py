@@ -12,11 +12,12 @@ import tracekit
 from tests.examples import recording
 from tests.report.browser import Tab
 from tests.report.test_data import SCHEMA
+from tracekit.api.result import Result
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import with_subjects
 from tracekit.report.html import render_report
 from tracekit.report.html.data import Report
-from tracekit.results import CheckResult, Result
+from tracekit.results import CheckResult
 
 
 def two_leaders(terms: int) -> Result:

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.inputs.reading import read_trace
 from tracekit.trace.builder import TraceBuilder

@@ -11,7 +11,7 @@ import pytest
 import tracekit
 from tests.report.browser import Tab
 from tests.report.runs import HOSTILE, figure8, hostile, quiet, stale_read
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.inputs.reading import read_trace

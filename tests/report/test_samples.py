@@ -12,9 +12,9 @@ import pytest
 import tracekit
 from tests.report.browser import Tab
 from tests.report.runs import end_times_only
+from tracekit.api.result import Result
 from tracekit.report.html.data import Report
 from tracekit.report.html.page import page
-from tracekit.results import Result
 from tracekit.trace.schema import Kind
 
 SAMPLES = {path.stem: path for path in sorted((Path(__file__).parents[2] / "sample_traces").glob("*.parquet"))}

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.report.lanes import lanes
 from tracekit.report.overview import overview

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.isolation.test_examples import history
+from tests.checks.isolation.test_examples import history
 from tests.report.browser import Tab
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.report.html import write_report
 

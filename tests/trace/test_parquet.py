@@ -14,7 +14,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.trace.assemble import UNKNOWN_KIND
 from tracekit.trace.builder import TraceBuilder

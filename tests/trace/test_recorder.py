@@ -22,9 +22,10 @@ from hypothesis import strategies as st
 
 import tracekit
 from tests.trace.recorded import joined
+from tracekit.api.result import Result
 from tracekit.errors import TracekitError
 from tracekit.inputs.reading import read_trace
-from tracekit.results import Result, Verdict
+from tracekit.results import Verdict
 from tracekit.trace.context import HEADER
 from tracekit.trace.recorder import Recorder
 from tracekit.trace.run import Run

@@ -1,37 +1,40 @@
-"""One file or folder for each family of checks. ``tracekit/pages`` explains what each check means."""
+"""One file or folder for each family of checks, and their building blocks in `rules`.
+
+``docs/reference/checks`` explains what each check means.
+"""
 
 MESSAGES, CALLS = ("send", "receive"), ("invoke", "ok", "fail", "info")
 
 IMPORTED_FOR = {
-    "checks.atomic_commit": ("commit",),
-    "checks.broadcast": ("broadcast",),
-    "checks.cap": CALLS,
-    "checks.channel": MESSAGES,
-    "checks.clock.hybrid": ("hlc",),
-    "checks.clock": ("hlc", "lamport", "vclock"),
-    "checks.clock_physical": (*MESSAGES, "vclock"),
-    "checks.consensus": ("consensus",),
-    "checks.dht": ("dht",),
-    "checks.generals": ("generals",),
-    "checks.leaders.failover": ("raft",),
-    "checks.leaders": ("raft", "zab", "paxos", "pbft", "lock"),
-    "checks.lock": ("lock", "unlock", "acquire", "release"),
-    "checks.partition": ("partition",),
-    "checks.partition_strict": ("partition",),
-    "checks.paxos": ("paxos",),
-    "checks.pbft": ("pbft",),
-    "checks.predicates": ("expression",),
-    "checks.raft": ("raft",),
-    "checks.request": ("span",),
-    "checks.smr": ("smr",),
-    "checks.snapshot": ("snapshot",),
-    "checks.system_model": ("crash", "fault"),
-    "checks.timing": MESSAGES,
-    "checks.watch": ("watch",),
-    "checks.watch_contents": ("watch",),
-    "checks.zab": ("zab",),
+    "atomic_commit": ("commit",),
+    "broadcast": ("broadcast",),
+    "cap": CALLS,
+    "channel": MESSAGES,
+    "clock.hybrid": ("hlc",),
+    "clock": ("hlc", "lamport", "vclock"),
+    "clock_physical": (*MESSAGES, "vclock"),
+    "consensus": ("consensus",),
     "consistency": (*CALLS, "f", "model", "replica"),
     "consistency.convergence.strong_eventual": ("replica",),
+    "dht": ("dht",),
+    "generals": ("generals",),
+    "leaders.failover": ("raft",),
+    "leaders": ("raft", "zab", "paxos", "pbft", "lock"),
+    "lock": ("lock", "unlock", "acquire", "release"),
+    "partition": ("partition",),
+    "partition_strict": ("partition",),
+    "paxos": ("paxos",),
+    "pbft": ("pbft",),
+    "predicates": ("expression",),
+    "raft": ("raft",),
+    "request": ("span",),
+    "smr": ("smr",),
+    "snapshot": ("snapshot",),
+    "system_model": ("crash", "fault"),
+    "timing": MESSAGES,
+    "watch": ("watch",),
+    "watch_contents": ("watch",),
+    "zab": ("zab",),
 }
 """For each module, the `Execution.topics` that its checks need. It is imported only for runs that have one.
 

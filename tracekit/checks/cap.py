@@ -16,13 +16,13 @@ from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
-from tracekit.consistency.session_history import applies as reads_and_writes
-from tracekit.consistency.staleness.measure import staleness_of
+from tracekit.checks.consistency.session_history import applies as reads_and_writes
+from tracekit.checks.consistency.staleness.measure import staleness_of
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.rule import Finding, rule
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
-from tracekit.rules.facts import Facts
-from tracekit.rules.rule import Finding, rule
-from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
 PARTITIONS = ("fault.partition", "fault.one-way-partition", "fault.flapping-partition", "start-partition")

@@ -15,14 +15,14 @@ from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, duration, listed
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.gaps import DeclaredWhole, earlier_receipts, whole_run
+from tracekit.checks.rules.rows import Codes, RowView
+from tracekit.checks.rules.rule import Finding, never, rule, together
 from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
 from tracekit.order.matching import Origin
 from tracekit.results import Violation
-from tracekit.rules.facts import Facts
-from tracekit.rules.gaps import DeclaredWhole, earlier_receipts, whole_run
-from tracekit.rules.rows import Codes, RowView
-from tracekit.rules.rule import Finding, never, rule, together
 from tracekit.trace.columns import AnyColumn, ListColumn
 from tracekit.trace.schema import Kind
 

@@ -10,13 +10,13 @@ import numpy as np
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clock_reading, count, duration
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.rows import RowView
+from tracekit.checks.rules.rule import MAX_NAMED, Finding, never, rule
 from tracekit.execution import Execution
 from tracekit.order.clocks import Pair, Readings
 from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.results import Violation
-from tracekit.rules.facts import Facts
-from tracekit.rules.rows import RowView
-from tracekit.rules.rule import MAX_NAMED, Finding, never, rule
 from tracekit.trace.schema import Kind
 
 MAX_FITTED_PAIRS = 5000

@@ -16,15 +16,15 @@ from tracekit.base.arrays import Int64, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, count, listed
+from tracekit.checks.rules.answers import MAYBE, NO, YES
+from tracekit.checks.rules.facts import Facts, first_difference
+from tracekit.checks.rules.fields import missing_fields
+from tracekit.checks.rules.gaps import ANY_PROCESS, DeclaredWhole
+from tracekit.checks.rules.rule import Finding, every, one, rule
+from tracekit.checks.rules.table import Table
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.results import Violation
-from tracekit.rules.answers import MAYBE, NO, YES
-from tracekit.rules.facts import Facts, first_difference
-from tracekit.rules.fields import missing_fields
-from tracekit.rules.gaps import ANY_PROCESS, DeclaredWhole
-from tracekit.rules.rule import Finding, every, one, rule
-from tracekit.rules.table import Table
-from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
 MAX_PICTURED = 100

@@ -12,13 +12,13 @@ from tracekit.base.arrays import Int64, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import both, count
+from tracekit.checks.rules.answers import answer
+from tracekit.checks.rules.facts import Facts, first_difference
+from tracekit.checks.rules.fields import missing_fields
+from tracekit.checks.rules.rule import Finding, every, one, rule
+from tracekit.checks.rules.table import Table
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.results import Violation
-from tracekit.rules.answers import answer
-from tracekit.rules.facts import Facts, first_difference
-from tracekit.rules.fields import missing_fields
-from tracekit.rules.rule import Finding, every, one, rule
-from tracekit.rules.table import Table
-from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
 MAX_PICTURED = 2000

@@ -17,14 +17,14 @@ from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
+from tracekit.checks.rules.answers import MAYBE, NO, answer
+from tracekit.checks.rules.facts import Facts, expand_ranges, first_difference
+from tracekit.checks.rules.fields import missing_fields
+from tracekit.checks.rules.real_time import RealTime
+from tracekit.checks.rules.rule import Finding, every, one, rule
+from tracekit.checks.rules.table import Table
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.results import Violation
-from tracekit.rules.answers import MAYBE, NO, answer
-from tracekit.rules.facts import Facts, expand_ranges, first_difference
-from tracekit.rules.fields import missing_fields
-from tracekit.rules.real_time import RealTime
-from tracekit.rules.rule import Finding, every, one, rule
-from tracekit.rules.table import Table
-from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
 HANDED_OVER = Statement(

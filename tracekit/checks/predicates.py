@@ -7,13 +7,13 @@ from dataclasses import replace
 
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
+from tracekit.checks.rules.check import check
+from tracekit.checks.rules.gaps import Gaps, gap_or_open_end
 from tracekit.execution import Execution, Options
 from tracekit.order.cuts import unjoined
 from tracekit.order.expressions import fields_of, parse
 from tracekit.order.predicates import Detection, definitely, possibly
 from tracekit.results import CheckResult, Violation
-from tracekit.rules.check import check
-from tracekit.rules.gaps import Gaps, gap_or_open_end
 
 MAX_PROCESSES = 20
 """The most processes that a witness shows."""

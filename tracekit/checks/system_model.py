@@ -12,10 +12,10 @@ import numpy as np
 
 from tracekit.base.arrays import unique
 from tracekit.base.words import count, listed
+from tracekit.checks.rules.rule import Finding, rule
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.checks.timing import PARTIAL_SYNCHRONY, SYNCHRONY, Delays, fit
 from tracekit.execution import Execution
-from tracekit.rules.rule import Finding, rule
-from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import NEMESIS, Kind
 
 NETWORKS = {"sync": "synchronous", "partial-sync": "partially synchronous", "async": "asynchronous"}

@@ -16,12 +16,12 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clock_reading, count, duration
 from tracekit.checks.channel import Channels, Receipts, is_content, messages_recorded
+from tracekit.checks.rules.gaps import earlier_receipts
+from tracekit.checks.rules.rows import Codes
+from tracekit.checks.rules.rule import Finding, rule, together
 from tracekit.execution import Execution
 from tracekit.order.episodes import FAULTS, episodes
 from tracekit.order.skew import UNDECLARED, Skew
-from tracekit.rules.gaps import earlier_receipts
-from tracekit.rules.rows import Codes
-from tracekit.rules.rule import Finding, rule, together
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import Kind
 

@@ -16,12 +16,12 @@ from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
+from tracekit.checks.rules.facts import Facts, Groups
+from tracekit.checks.rules.rule import Finding, never, one, rule
+from tracekit.checks.rules.table import Table
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.results import Violation
-from tracekit.rules.facts import Facts, Groups
-from tracekit.rules.rule import Finding, never, one, rule
-from tracekit.rules.table import Table
-from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
 WRITES = ("write", "put", "append", "cas")

@@ -11,11 +11,11 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
+from tracekit.checks.rules.rule import Finding, never, rule
 from tracekit.checks.watch import Changes, Watches
 from tracekit.execution import Execution
 from tracekit.history.canonical import json_text
 from tracekit.results import Violation
-from tracekit.rules.rule import Finding, never, rule
 from tracekit.trace.schema import Kind
 
 DELETED, UNKNOWN = -2, -1

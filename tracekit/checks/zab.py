@@ -17,11 +17,11 @@ from tracekit.base.arrays import Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, listed
+from tracekit.checks.rules.facts import Facts, first_difference
+from tracekit.checks.rules.rule import Finding, never, one, rule
+from tracekit.checks.rules.table import Table
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.results import Violation
-from tracekit.rules.facts import Facts, first_difference
-from tracekit.rules.rule import Finding, never, one, rule
-from tracekit.rules.table import Table
-from tracekit.rules.timeline import Timeline
 from tracekit.vocabulary.zab import describe_transaction
 
 

@@ -34,9 +34,9 @@ from tracekit.cli.text import (
 from tracekit.errors import TracekitError
 
 if TYPE_CHECKING:
-    from tracekit.ci.baseline import Baseline
-    from tracekit.ci.outcome import Outcome
     from tracekit.inputs.config import Config
+    from tracekit.report.ci.baseline import Baseline
+    from tracekit.report.ci.outcome import Outcome
 
 OUTPUTS = ("text", "json", "jsonl", "junit", "sarif", "github", "gitlab")
 LOGS = ("text", "github")
@@ -289,12 +289,12 @@ def command(
     Only required checks decide the verdict and the exit code. Other checks are measured, and never fail a run.
     """
     elapsed = stopwatch()
-    from tracekit.analysis import NOT_CHECKED
-    from tracekit.ci.log import describe_run, summarize
-    from tracekit.ci.outcome import CheckedRun, Outcome
+    from tracekit.analysis.analyst import Analyst, Resources
+    from tracekit.analysis.whole import NOT_CHECKED
     from tracekit.inputs.paths import find_files
     from tracekit.inputs.runs import unjoined_logs
-    from tracekit.parts.analyst import Analyst, Resources
+    from tracekit.report.ci.log import describe_run, summarize
+    from tracekit.report.ci.outcome import CheckedRun, Outcome
     from tracekit.trace.memory import limited_to
 
     shown, files = _destinations(outputs)
@@ -439,7 +439,7 @@ def _baseline(file: str | None, update: bool) -> Baseline | None:
                 "TK344", "no baseline file was given", at="--update-baseline", help="add --baseline FILE"
             )
         return None
-    from tracekit.ci.baseline import read_baseline
+    from tracekit.report.ci.baseline import read_baseline
 
     if update:
         writable(file, "--baseline")
@@ -468,14 +468,14 @@ def _validate_outputs(
 
 def _log(text: str, shown: str) -> None:
     """Prints text for people. If standard output carries a CI host's format, the text goes to standard error."""
-    from tracekit.ci.log import defuse
+    from tracekit.report.ci.log import defuse
 
     if shown not in ("json", "jsonl"):
         click.echo(defuse(text), err=shown not in LOGS)
 
 
 def _warn(text: str) -> None:
-    from tracekit.ci.log import defuse
+    from tracekit.report.ci.log import defuse
 
     click.echo(defuse(clean(text, lines=True)), err=True)
 
@@ -483,8 +483,8 @@ def _warn(text: str) -> None:
 def _print(outcome: Outcome, shown: str) -> None:
     if shown == "text":
         return
-    from tracekit.ci.github import append_summary
-    from tracekit.ci.outputs import RENDERERS
+    from tracekit.report.ci.github import append_summary
+    from tracekit.report.ci.outputs import RENDERERS
 
     if text := RENDERERS[shown](outcome):
         click.echo(text)
@@ -496,7 +496,7 @@ def _print(outcome: Outcome, shown: str) -> None:
 
 
 def _write(outcome: Outcome, name: str, path: str) -> None:
-    from tracekit.ci.outputs import RENDERERS
+    from tracekit.report.ci.outputs import RENDERERS
     from tracekit.trace.output import write_whole
 
     text = RENDERERS[name](outcome) + "\n"

@@ -51,15 +51,15 @@ def models() -> Iterable[str]:
 
 def consistency() -> Iterable[str]:
     """The names of all consistency models."""
-    from tracekit.consistency.ladder import FAMILIES
+    from tracekit.checks.consistency.ladder import FAMILIES
 
     return [name.partition(".")[2] for name in checks() if name.partition(".")[0] in FAMILIES]
 
 
 def pages() -> Iterable[str]:
     """Every topic that ``tracekit explain`` knows."""
-    from tracekit.pages import pages
-    from tracekit.pages.manual import manual
+    from tracekit.base.pages import pages
+    from tracekit.base.pages.manual import manual
     from tracekit.protocols import protocols
 
     named = [

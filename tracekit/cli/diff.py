@@ -47,7 +47,7 @@ def command(one: str, other: str, report: str | None) -> int:
     divergence = Divergence((Execution(read_one([one], (), report)), Execution(read_one([other], (), report))), names)
     click.echo(_text(divergence))
     if report:
-        from tracekit.analysis import analyze
+        from tracekit.analysis.whole import analyze
         from tracekit.report.html.page import write_difference
 
         with status("writing the report"):

@@ -10,12 +10,12 @@ from pathlib import Path
 import click
 
 from tracekit.base import shell
+from tracekit.base.pages import page_file, pages
+from tracekit.base.pages.manual import contents, find_pages, linked_pages, manual, read_page
 from tracekit.cli import completion
 from tracekit.cli.list_ import NATIVE
 from tracekit.cli.text import style, width
 from tracekit.errors import TracekitError, nearest
-from tracekit.pages import page_file, pages
-from tracekit.pages.manual import contents, find_pages, linked_pages, manual, read_page
 
 INDENT = "    "
 OTHER_TOPICS = {

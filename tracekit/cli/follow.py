@@ -16,25 +16,26 @@ from pathlib import Path
 
 import click
 
+from tracekit.analysis.analyst import HORIZON, Resources
+from tracekit.analysis.follow.checker import Checker, Progress
+from tracekit.analysis.follow.follower import Follower, Status
+from tracekit.analysis.follow.inputs import Input
+from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.follow.sources import Feed, Tail
+from tracekit.analysis.follow.state import StateFile, default_path, describe_task
+from tracekit.analysis.parts.estimate import TEXT_FACTOR
+from tracekit.analysis.result import RunResult
 from tracekit.base.words import clean, count, listed
-from tracekit.ci.baseline import Baseline
-from tracekit.ci.log import defuse
-from tracekit.ci.outcome import CheckedRun
 from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
 from tracekit.errors import TracekitError
-from tracekit.follow.checker import Checker, Progress
-from tracekit.follow.follower import Follower, Status
-from tracekit.follow.inputs import Input
-from tracekit.follow.logs import Log
-from tracekit.follow.sources import Feed, Tail
-from tracekit.follow.state import StateFile, default_path, describe_task
 from tracekit.inputs.config import Config
 from tracekit.inputs.containers import is_pipe
 from tracekit.inputs.rotation import has_live_file, named_alike
-from tracekit.parts.analyst import HORIZON, Resources
-from tracekit.parts.estimate import TEXT_FACTOR
+from tracekit.report.ci.baseline import Baseline
+from tracekit.report.ci.log import defuse
+from tracekit.report.ci.outcome import CheckedRun
 from tracekit.report.terminal import render_violation
-from tracekit.results import CheckResult, Result, Violation, violation_json
+from tracekit.results import CheckResult, Violation, violation_json
 from tracekit.trace.memory import BASE
 from tracekit.trace.storage import S3
 
@@ -177,7 +178,7 @@ def _known_to(baseline: Baseline | None, names: Sequence[str]) -> Callable[[Viol
 @contextmanager
 def followed(
     names: Sequence[str], config: Config, resources: Resources, state: str | None, shown: str, known: Baseline | None
-) -> Iterator[Result]:
+) -> Iterator[RunResult]:
     """Follows logs until they end or a signal arrives, and yields the result.
 
     The state is removed after the block, unless there is something to resume: after SIGTERM, after an error, or after

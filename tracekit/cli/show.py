@@ -123,10 +123,10 @@ def command(
 
 def _explain(sources: Sequence[str], event: str, options: dict[str, Any]) -> int:
     """Prints why the response at an event is allowed, and returns the exit code."""
+    from tracekit.analysis.analyst import check_whole
     from tracekit.execution import Execution
-    from tracekit.parts.analyst import check_whole
+    from tracekit.explain.why import explain
     from tracekit.report.explanation import explanation_text
-    from tracekit.why import explain
 
     trace, settings = read_with_settings(sources, options)
     execution = Execution(trace, settings.options)
@@ -140,7 +140,7 @@ def _explain(sources: Sequence[str], event: str, options: dict[str, Any]) -> int
 
 
 def _overview(execution: Execution, paths: Sequence[str], formats: Sequence[str]) -> str:
-    from tracekit.analysis import title
+    from tracekit.analysis.whole import title
     from tracekit.base.words import clean, count
     from tracekit.report.overview import overview
 
@@ -262,7 +262,7 @@ def _serve(execution: Execution, around: str | None) -> None:
     from threading import Thread
     from urllib.parse import quote
 
-    from tracekit.analysis import analyze
+    from tracekit.analysis.whole import analyze
     from tracekit.report.html.data import Report
     from tracekit.report.html.server import ReportServer
 

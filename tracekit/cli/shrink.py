@@ -14,7 +14,7 @@ from tracekit.cli.one_run import read_with_settings, run_options
 from tracekit.cli.text import PROGRESS_DELAY_S, stages, width, writable
 
 if TYPE_CHECKING:
-    from tracekit.shrinking import Excerpt
+    from tracekit.explain.shrinking import Excerpt
 
 
 @click.command(
@@ -52,7 +52,7 @@ def command(traces: tuple[str, ...], output: str, anonymize: bool, **options: An
     shrinking itself. If you press Ctrl-C while it shrinks, tracekit writes the smallest excerpt found so far.
     """
     from tracekit.execution import Execution
-    from tracekit.shrinking.excerpt import excerpt_of, format_of
+    from tracekit.explain.shrinking.excerpt import excerpt_of, format_of
 
     format_of(Path(output))
     writable(output, "--output")

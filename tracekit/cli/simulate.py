@@ -12,8 +12,8 @@ from tracekit.cli.text import progress, status, writable
 from tracekit.errors import TracekitError, nearest
 
 if TYPE_CHECKING:
+    from tracekit.analysis.result import RunResult
     from tracekit.protocols import Protocol, Simulation
-    from tracekit.results import Result
 
 
 class Protocols(click.Group):
@@ -216,7 +216,7 @@ def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: st
     """Tries one seed after another until a run does not hold. Writes that run, or else the last one."""
     from dataclasses import replace
 
-    from tracekit.analysis import analyze
+    from tracekit.analysis.whole import analyze
     from tracekit.trace.parquet import write_parquet
 
     events, done, result = 0, 0, None
@@ -239,7 +239,7 @@ def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: st
     return result.exit_code
 
 
-def _outcome(result: Result) -> str:
+def _outcome(result: RunResult) -> str:
     if not result.exit_code:
         return "all of them hold"
     broken = [c.check for c in result.required if str(c.verdict) == str(result.verdict)]

@@ -92,12 +92,12 @@ def command(traces: tuple[str, ...], query: str, output: str, **settings: Any) -
     if not traces or not query.strip():
         raise click.UsageError('Give a trace and a query: tracekit sql run.parquet "show tables"')
     from tracekit.api import KEYWORDS, Settings
-    from tracekit.queries import run_query
+    from tracekit.api.sql import query_source
 
     if output != "table":
         write_for_programs()
     try:
-        with run_query(read_one(traces, settings.pop("format")), query, cast(Settings, settings)) as answer:
+        with query_source(read_one(traces, settings.pop("format")), query, cast(Settings, settings)) as answer:
             for text in {"table": _table, "csv": _csv, "json": _json}[output](answer):
                 sys.stdout.write(clean(text, lines=True) if sys.stdout.isatty() else text)
             sys.stdout.flush()

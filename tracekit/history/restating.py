@@ -1,4 +1,4 @@
-"""Restates the calls of a Jepsen workload as the transactions that its clients ran, for `tracekit.isolation`."""
+"""Restates the calls of a Jepsen workload as the transactions that its clients ran, for `tracekit.checks.isolation`."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Recognizes the servers' own logs beside the clients' history, when nothing can read them as events.
 
-Such a log is skipped instead of failing the command, and `tracekit.causes` searches it for the cause of a violation.
-Skipping a call could hide a violation or invent one, so one line that looks like a call prevents that.
+Such a log is skipped instead of failing the command, and `tracekit.analysis.causes` searches it for the cause of a
+violation. Skipping a call could hide a violation or invent one, so one line that looks like a call prevents that.
 """
 
 from __future__ import annotations
@@ -11,14 +11,14 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from tracekit.causes.mentions import names_key
-from tracekit.causes.server_line import same_server, servers_of
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.authors import name_of_file
 from tracekit.formats.pieces import Text
 from tracekit.formats.text import Clues, as_utf8, is_binary, open_binary, read_block
 from tracekit.formats.words import WORDS, split_words, word_list
+from tracekit.inputs.mentions import names_key
+from tracekit.inputs.server_line import same_server, servers_of
 from tracekit.trace.trace import Trace
 
 SKIPPED = "this server log has no events to check, but it is still searched for the causes of violations"

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.usercode import names_file, split_name
-from tracekit.consistency.ladder import expected
+from tracekit.checks.consistency.ladder import expected
 from tracekit.execution import Options
 from tracekit.history.models.choice import parse_model
-from tracekit.registry import monitor_checks, select_checks
+from tracekit.registry import check_names, monitor_checks, select_checks
 from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.repetitions import declare_repeats
 from tracekit.trace.run import Run
@@ -73,7 +73,7 @@ class Settings:
         for pattern in self.check:
             select_checks(pattern, monitors)
         if self.expect:
-            expected(self.expect)
+            expected(self.expect, check_names())
         if self.model and isinstance(self.model, str):
             parse_model(self.model)
         if expressions := (*self.never, *self.inevitable):

@@ -25,7 +25,6 @@ from tracekit.inputs.reading import read_traces
 from tracekit.inputs.recognition import INFER, NATIVE
 from tracekit.inputs.runs import Inputs, read_run, read_runs
 from tracekit.inputs.settings import Settings
-from tracekit.results import Result
 from tracekit.trace.arrow_types import as_column, schema_spelling
 from tracekit.trace.assemble import validate_columns
 from tracekit.trace.parquet import account_of_rows, from_table
@@ -63,13 +62,18 @@ def _logs_of(source: Source, settings: Settings) -> list[str | Trace]:
         return [os.fspath(source)]
     if hasattr(source, "__arrow_c_stream__"):
         return [without_repetitions(_read_table(source, settings.from_))]
-    if not isinstance(source, Iterable) or isinstance(source, Mapping | bytes | Result):
-        want = "a path, several paths, a Trace, a pandas or Arrow table, or a list of operations"
-        raise TracekitError("TK320", "this is not a recorded run", found=type(source).__name__, want=want)
+    if not isinstance(source, Iterable) or isinstance(source, Mapping | bytes):
+        raise not_a_run(source)
     members: list[Any] = list(source)
     if members and all(isinstance(member, str | os.PathLike | Trace) for member in members):
         return [log for member in members for log in _logs_of(member, settings)]
     return [trace_of_operations(columns_of(members))]
+
+
+def not_a_run(value: object) -> TracekitError:
+    """The error for a value that is not a `Source`."""
+    want = "a path, several paths, a Trace, a pandas or Arrow table, or a list of operations"
+    return TracekitError("TK320", "this is not a recorded run", found=type(value).__name__, want=want)
 
 
 def _warn(note: str) -> None:

@@ -9,12 +9,12 @@ from typing import Any
 
 from tracekit.base.statements import Link, Statement
 from tracekit.base.words import count
+from tracekit.checks.rules.witness import violation
 from tracekit.execution import Execution
 from tracekit.monitors.events import Event, rows_of
 from tracekit.monitors.rules import Broken
 from tracekit.monitors.search import Refusal, Search, Trail
 from tracekit.results import Edge, Violation
-from tracekit.rules.witness import violation
 
 MAX_EVENTS, MAX_STATES, MAX_MEMBERS, MAX_CHARACTERS = 6, 4, 6, 80
 """How much is shown: the last events of a prefix, states, the last members of a collection, and characters."""

@@ -10,17 +10,17 @@ from typing import TypeGuard
 
 from tracekit.base.plugins import describe_failure
 from tracekit.base.usercode import LoadError, load_file, split_name
+from tracekit.checks.rules.check import Check
 from tracekit.errors import TracekitError
 from tracekit.monitors.rules import Rule
 from tracekit.monitors.specification import Specification
 from tracekit.monitors.verdicts import Monitor, as_check
-from tracekit.rules.check import Check
 
 MonitorSource = str | os.PathLike[str] | Monitor
 WANTED = "a function with @rule, or a subclass of Specification with an @action"
 
 
-def load(sources: Sequence[MonitorSource]) -> dict[str, Check]:
+def load(sources: Sequence[object]) -> dict[str, Check]:
     """Required checks by name: ``monitor.one-leader`` for ``one_leader`` or ``OneLeader``. Files are run as programs.
 
     Raises

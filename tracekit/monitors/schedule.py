@@ -7,10 +7,10 @@ from math import inf
 
 import numpy as np
 
+from tracekit.checks.rules.real_time import RealTime
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.monitors.events import Event, is_operation, rows_of
-from tracekit.rules.real_time import RealTime
-from tracekit.rules.timeline import Timeline
 
 Window = tuple[float, float]
 """The earliest and the latest time at which an event may have taken effect, inclusive."""

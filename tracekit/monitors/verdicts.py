@@ -12,6 +12,8 @@ from typing import Any
 from tracekit.base.plugins import describe_failure
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
+from tracekit.checks.rules.check import Check
+from tracekit.checks.rules.gaps import Gaps, visible_gap
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Budget, Execution, Options
 from tracekit.history.models.alarm import OutOfTime, time_limit
@@ -22,8 +24,6 @@ from tracekit.monitors.schedule import ANY_TIME, Schedule, Window, recorded_wind
 from tracekit.monitors.search import Search
 from tracekit.monitors.specification import Specification
 from tracekit.results import CheckResult, Violation
-from tracekit.rules.check import Check
-from tracekit.rules.gaps import Gaps, visible_gap
 from tracekit.trace.columns import texts_of
 
 Monitor = Rule | type[Specification]

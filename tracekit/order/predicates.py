@@ -13,7 +13,7 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 import numpy as np
 from numpy.typing import NDArray
@@ -33,13 +33,19 @@ from tracekit.order.synchronised import synchronise
 from tracekit.order.totals import Extreme, extreme, possible
 from tracekit.trace.schema import Kind
 
-if TYPE_CHECKING:
-    from tracekit.execution import Execution
-
 Window = tuple[Cut, Cut]
 """A lower and an upper cut. Only the cuts between them are considered."""
 LIMIT = 100_000
 """The default limit on the number of cuts that are enumerated."""
+
+
+class Ordered(Protocol):
+    """A run whose events have been ordered, such as a `tracekit.Execution`."""
+
+    @property
+    def happens_before(self) -> HappensBefore: ...
+
+
 BUDGET_S = 60.0
 GARG_WALDECKER = "conjunctive (Garg and Waldecker)"
 MINIMUM_CUT = "totals by minimum cut (Picard)"
@@ -94,7 +100,7 @@ class Detection:
 
 
 def possibly(
-    execution: Execution,
+    execution: Ordered,
     expression: str,
     *,
     within: Window | None = None,
@@ -139,7 +145,7 @@ def possibly(
 
 
 def definitely(
-    execution: Execution,
+    execution: Ordered,
     expression: str,
     *,
     within: Window | None = None,
@@ -177,7 +183,7 @@ def _add_typo_remarks(detection: Detection, binder: Binder) -> Detection:
 
 
 def extremes(
-    execution: Execution,
+    execution: Ordered,
     total: str,
     *,
     within: Window | None = None,

@@ -8,8 +8,8 @@ from tracekit.base.words import clean, wrapped
 from tracekit.report.finding import Style, finding, plain
 
 if TYPE_CHECKING:
+    from tracekit.explain.why import Explanation
     from tracekit.results import WitnessEvent
-    from tracekit.why import Explanation
 
 
 def explanation_text(explanation: Explanation, width: int = 100, style: Style = plain) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from itertools import groupby
 
 from tracekit.base.words import count
-from tracekit.consistency.ladder import FAMILIES, implied
+from tracekit.checks.consistency.ladder import FAMILIES, implied
 from tracekit.report.measurements import examined
 from tracekit.results import CheckResult, Verdict
 

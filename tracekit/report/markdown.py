@@ -12,7 +12,7 @@ from rich.table import Table
 from rich.text import Text
 from rich.theme import Theme
 
-from tracekit.pages.manual import LINK
+from tracekit.base.pages.manual import LINK
 
 THEME = Theme({"markdown.code": "cyan"})  # rich's own has a black background, whatever the terminal's is
 PADDING = re.compile(r" +((?:\x1b\[[\d;]*m)*)$", re.MULTILINE)

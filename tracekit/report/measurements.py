@@ -5,9 +5,10 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Iterable, Sequence
 
+from tracekit.analysis.result import RunResult
 from tracekit.base.words import count, singular
-from tracekit.consistency.ladder import RELATED, any_violated
-from tracekit.results import CheckResult, Result, Verdict
+from tracekit.checks.consistency.ladder import RELATED, any_violated
+from tracekit.results import CheckResult, Verdict
 
 NOTHING_EXAMINED = "the run has events of this kind, but none of them could be examined"
 STALENESS = "consistency.bounded-staleness"
@@ -28,7 +29,7 @@ def extent(checks: Iterable[CheckResult]) -> str:
     return ", ".join(examined(checks).values())
 
 
-def measured(result: Result, verbose: bool = False) -> list[tuple[str, str]]:
+def measured(result: RunResult, verbose: bool = False) -> list[tuple[str, str]]:
     """All measurements by family, with the reasons of undecided ones. Reasons are shortened unless `verbose`."""
     facts = [(_family(c), c.remark) for c in result.checks if c.remark]
     facts += [*_ladder(result), *_undecided_reasons(result.checks, verbose)]
@@ -40,7 +41,7 @@ def measured(result: Result, verbose: bool = False) -> list[tuple[str, str]]:
     return sorted(dict.fromkeys(facts), key=lambda f: families.index(f[0]))  # Several checks may report the same fact.
 
 
-def notable(result: Result) -> list[str]:
+def notable(result: RunResult) -> list[str]:
     """The remarkable facts, each once, the most important first."""
     says_more = any(c.check in RELATED and not c.required and (c or c.violations) for c in result.checks)
     ladder = [fact for _, fact in _ladder(result) if says_more]
@@ -58,7 +59,7 @@ def notable(result: Result) -> list[str]:
     return list(dict.fromkeys([*ladder, *broken, *remarks]))
 
 
-def faults(result: Result) -> str:
+def faults(result: RunResult) -> str:
     """``18 partitions, 3 processes crashed, 239 messages lost or in flight``, or nothing."""
     checks = {c.check: c for c in result.checks}
     cap, model, delivery = map(checks.get, ("theory.cap", "theory.system-model", "channel.delivery"))
@@ -74,7 +75,7 @@ def faults(result: Result) -> str:
     return ", ".join(filter(None, [*phrases, "" if delivery is None else delivery.remark]))
 
 
-def undecided(result: Result) -> list[str]:
+def undecided(result: RunResult) -> list[str]:
     """The checks that were only measured, and that the recording cannot decide."""
     return [c.check for c in result.checks if not c.required and c.verdict is Verdict.UNKNOWN]
 
@@ -83,7 +84,7 @@ def _family(check: CheckResult) -> str:
     return check.check.partition(".")[0]
 
 
-def _ladder(result: Result) -> list[tuple[str, str]]:
+def _ladder(result: RunResult) -> list[tuple[str, str]]:
     """Which models hold and which fail, unless the only one is the required level of isolation."""
     rungs = [_family(c) for c in result.checks if c.check in RELATED]
     if not any_violated(result.checks) or rungs == ["isolation"]:
@@ -91,7 +92,7 @@ def _ladder(result: Result) -> list[tuple[str, str]]:
     return [("isolation" if "isolation" in rungs else "consistency", result.ladder)]
 
 
-def _off_the_ladder(result: Result) -> list[CheckResult]:
+def _off_the_ladder(result: RunResult) -> list[CheckResult]:
     """The decided checks that are not required, and about which neither a remark nor the ladder says anything."""
 
     def on_ladder(c: CheckResult) -> bool:

@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 import html
-from typing import TYPE_CHECKING, Unpack
+from typing import TYPE_CHECKING
 
-from tracekit.api import Settings, result_of
+from tracekit.analysis.blame import causes_first
+from tracekit.analysis.result import RunResult
 from tracekit.base.immutable import immutable_value
-from tracekit.blame import causes_first
 from tracekit.execution import Execution
-from tracekit.inputs.values import Source
 from tracekit.report.measurements import extent
 from tracekit.report.sketch import RED, sketch
 from tracekit.report.terminal import gist, render
-from tracekit.results import Result, Verdict
+from tracekit.results import Verdict
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -25,7 +24,7 @@ MARKS = {Verdict.HOLDS: ("✓", "#22804a"), Verdict.VIOLATED: ("✗", RED), Verd
 class Page:
     """The interactive report in a notebook. Anywhere else it displays as the terminal output."""
 
-    result: Result
+    result: RunResult
     execution: Execution
 
     def __repr__(self) -> str:
@@ -41,13 +40,7 @@ class Page:
         )
 
 
-def show(source: Result | Source, **settings: Unpack[Settings]) -> Page:
-    """Displays the HTML report in a notebook, if it is a cell's last line. Takes a result or `analyze`'s arguments."""
-    result = result_of(source, settings)
-    return Page(result, result.require_execution())
-
-
-def summary(result: Result) -> str:
+def summary(result: RunResult) -> str:
     """Renders a result as script-free HTML: a mark per required check, the first violation's sketch, and the text."""
     marks = "".join(
         f'<span title="{html.escape(c.check)}: {c.verdict}" style="display: inline-block; width: 1.5em; margin: 1px; '
@@ -60,7 +53,7 @@ def summary(result: Result) -> str:
     return f"<p>{marks}</p>{picture}<pre>{html.escape(render(result))}\n\nreport: tracekit.show(result)</pre>"
 
 
-def data_frame(result: Result) -> pd.DataFrame:
+def data_frame(result: RunResult) -> pd.DataFrame:
     """See `Result.to_pandas`."""
     import pandas as pd
 

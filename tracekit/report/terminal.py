@@ -8,15 +8,16 @@ import textwrap
 from collections.abc import Container, Iterable, Sequence
 from itertools import groupby
 
+from tracekit.analysis.blame import causes_first
+from tracekit.analysis.result import RunResult
 from tracekit.base.statements import Assumed, code_of
 from tracekit.base.words import as_sentence, clean, count, wrapped
-from tracekit.blame import causes_first
 from tracekit.report.accounts import SHOWN_INPUTS, describe_accounts
 from tracekit.report.finding import Style, finding, plain, sentences
 from tracekit.report.headline import tally, what_holds
 from tracekit.report.measurements import NOTHING_EXAMINED, extent, faults, measured, notable, undecided
 from tracekit.report.waterfall import waterfalls
-from tracekit.results import CheckResult, Result, Verdict, Violation
+from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.guesses import Guess, guesses_among
 from tracekit.trace.trace import SkipKind, skip_kind
 
@@ -33,7 +34,7 @@ RECORDED = (Assumed.MODEL, Assumed.REAL_TIME, Assumed.ORDER, Assumed.SESSIONS)
 """The subjects of the assumptions that a healthy run lists only if they are guesses or caveats."""
 
 
-def render(result: Result, style: Style = plain, verbose: bool = False, width: int = WIDTH) -> str:
+def render(result: RunResult, style: Style = plain, verbose: bool = False, width: int = WIDTH) -> str:
     """Renders a result as text, without the command's closing line.
 
     Parameters
@@ -48,7 +49,7 @@ def render(result: Result, style: Style = plain, verbose: bool = False, width: i
     return _text(result, style, width, verbose, brief=True)
 
 
-def outline(result: Result) -> str:
+def outline(result: RunResult) -> str:
     """The result in at most five lines: the verdict, and the first checks that do not hold."""
     failed = _failed_checks(result)
     first = f"Result {result.verdict.upper()}: {tally(result.required)}, {count(result.trace.events, 'event')}"
@@ -58,7 +59,7 @@ def outline(result: Result) -> str:
     return "<" + "\n  ".join(lines) + ">"
 
 
-def headline(result: Result) -> str:
+def headline(result: RunResult) -> str:
     """The result in one line."""
     failures = (clean(f"{c.check} is {c.verdict}: {gist(c)}") for c in _failed_checks(result))
     return next(failures, tally(result.required))
@@ -69,12 +70,12 @@ def gist(check: CheckResult) -> str:
     return sentences(check.violations[0].summary)[0] if check.violations else next(iter(check.reasons), check.remark)
 
 
-def _failed_checks(result: Result) -> list[CheckResult]:
+def _failed_checks(result: RunResult) -> list[CheckResult]:
     required = causes_first(result.required)
     return [c for verdict in (Verdict.VIOLATED, Verdict.UNKNOWN) for c in required if c.verdict is verdict]
 
 
-def explain(check: CheckResult, result: Result) -> str:
+def explain(check: CheckResult, result: RunResult) -> str:
     """Renders one violated or unknown check as self-contained plain text."""
     violated = check.verdict is Verdict.VIOLATED
     text = _violated_block(check, plain, WIDTH, 1) if violated else _unknown_block(check, plain, WIDTH)
@@ -86,7 +87,7 @@ def render_violation(violation: Violation, style: Style, width: int) -> str:
     return _violated_block(CheckResult(violations=(violation,), check=violation.check), style, width, 1)
 
 
-def _text(result: Result, style: Style, width: int, verbose: bool, brief: bool) -> str:
+def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: bool) -> str:
     required = result.required
     violated = causes_first(c for c in required if c.verdict is Verdict.VIOLATED)
     unknown = [c for c in required if c.verdict is Verdict.UNKNOWN]
@@ -147,7 +148,7 @@ def _labelled_block(label: str, texts: Iterable[str], width: int, to_paste: Cont
     return "\n".join(f"{label if i == 0 else '':<{LABEL}}{line}".rstrip() for i, line in enumerate(lines))
 
 
-def _head(result: Result, width: int) -> str:
+def _head(result: RunResult, width: int) -> str:
     trace = result.trace
     events, name = count(trace.events, "event"), trace.path.replace(os.sep, "/").rpartition("/")[2] or "trace"
     title = clean(f"{name}   {trace.title}")
@@ -167,7 +168,7 @@ def _by_family(checks: Iterable[CheckResult]) -> list[tuple[str, list[CheckResul
     return [(family, list(members)) for family, members in groupby(checks, key=lambda c: c.check.partition(".")[0])]
 
 
-def _notable_block(result: Result, width: int, room: int) -> str:
+def _notable_block(result: RunResult, width: int, room: int) -> str:
     """The faults and the remarkable facts, as far as they fit in some lines. The first fact is always shown."""
     facts = notable(result)
     clauses = [*filter(None, [faults(result)]), *(clause for fact in facts for clause in fact.split("; "))]
@@ -180,7 +181,7 @@ def _notable_block(result: Result, width: int, room: int) -> str:
     return ""
 
 
-def _undecided_line(result: Result, width: int) -> str:
+def _undecided_line(result: RunResult, width: int) -> str:
     """One line for all the checks that are not required and that this recording cannot decide."""
     names = undecided(result)
     families = ", ".join(dict.fromkeys(name.partition(".")[0] for name in names))
@@ -190,7 +191,7 @@ def _undecided_line(result: Result, width: int) -> str:
     return _labelled_block("UNDECIDED", [next(fitting, number)], width) if names else ""
 
 
-def _measurements_block(result: Result, width: int) -> str:
+def _measurements_block(result: RunResult, width: int) -> str:
     facts = measured(result, verbose=True)
     if not facts:
         return ""
@@ -203,7 +204,7 @@ def _measurements_block(result: Result, width: int) -> str:
     return "\n".join(lines)
 
 
-def _assumptions_block(result: Result, verbose: bool, width: int) -> str:
+def _assumptions_block(result: RunResult, verbose: bool, width: int) -> str:
     """The assumptions behind the verdicts, and the command that the trace says produced it."""
     blocks, is_quiet = [], bool(result) and not verbose
     if result.trace.accounts:
@@ -224,7 +225,7 @@ def _assumptions_block(result: Result, verbose: bool, width: int) -> str:
     return "\n".join(blocks)
 
 
-def describe_cuts(result: Result) -> list[str]:
+def describe_cuts(result: RunResult) -> list[str]:
     """How a large run was cut, with one line for each cut."""
     lines = []
     for cut in result.cuts:
@@ -240,7 +241,7 @@ def describe_cuts(result: Result) -> list[str]:
     return lines
 
 
-def _assumptions(result: Result, verbose: bool, is_quiet: bool) -> list[str]:
+def _assumptions(result: RunResult, verbose: bool, is_quiet: bool) -> list[str]:
     """What the verdicts assume, with the choices of a draft in one phrase.
 
     Unless `verbose`, it leaves out what only measurements assume. is_quiet: also leave out what the recording states.

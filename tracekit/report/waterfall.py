@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from tracekit.analysis.result import RunResult
 from tracekit.base.words import clean, count, duration, wrapped
 from tracekit.report.finding import Style, plain
-from tracekit.results import Result
 
 MAX_NAME_WIDTH = 44
 """Maximum width of a span's name, including its indentation."""
 
 
-def waterfalls(result: Result, width: int, style: Style = plain) -> list[str]:
+def waterfalls(result: RunResult, width: int, style: Style = plain) -> list[str]:
     """One block for each request that a measurement reports, with its summary and its waterfall."""
     requests = [
         story for check in result.checks for story in check.suspected

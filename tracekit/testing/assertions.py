@@ -5,12 +5,13 @@ from __future__ import annotations
 from typing import Unpack
 
 from tracekit.api import Names, Settings, analyze, names, patterns_of
+from tracekit.api.result import CheckFailed, Result
 from tracekit.base import shell
 from tracekit.base.statements import Why, code_of
-from tracekit.errors import CheckFailed, TracekitError
+from tracekit.errors import TracekitError
 from tracekit.inputs.values import Source
 from tracekit.registry import select_checks
-from tracekit.results import Result, Verdict
+from tracekit.results import Verdict
 
 __tracebackhide__ = True
 

@@ -15,7 +15,8 @@ from pathlib import Path
 
 import pytest
 
-from tracekit.errors import CheckFailed, TracekitError
+from tracekit.api.result import CheckFailed
+from tracekit.errors import TracekitError
 from tracekit.results import Verdict
 from tracekit.testing.recording import VARIABLE, Recording
 from tracekit.trace.parquet import write_parquet

@@ -14,9 +14,9 @@ from typing import Any, Self, TypeVar, Unpack, cast
 from urllib.parse import quote
 
 from tracekit.api import Settings, execution_of, patterns_of, settings_of
-from tracekit.consistency.history import transactional
-from tracekit.errors import CheckFailed, TracekitError, nearest
-from tracekit.results import Result
+from tracekit.api.result import CheckFailed, Result
+from tracekit.checks.consistency.history import transactional
+from tracekit.errors import TracekitError, nearest
 from tracekit.testing.assertions import LINEARIZABLE, assert_holds, examined_nothing
 from tracekit.testing.conventions import history_of, with_counts
 from tracekit.testing.journal import Journal, place_of

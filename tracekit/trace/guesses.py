@@ -1,7 +1,7 @@
 """Guesses as data: what was chosen where the input does not say, and which other readings it points to.
 
-A reader lists its guesses in `Trace.inferred`, and a check in `CheckResult.rests_on`. `tracekit.weighing` tries the
-alternatives, so that no guess decides a verdict.
+A reader lists its guesses in `Trace.inferred`, and a check in `CheckResult.rests_on`. `tracekit.analysis.weighing`
+tries the alternatives, so that no guess decides a verdict.
 """
 
 from __future__ import annotations

@@ -180,7 +180,7 @@ def relocated(rebuilt: Trace, fragments: Sequence[Trace]) -> Trace:
 
 @immutable
 class Outline:
-    """What a part knows of the large run that it was cut from (`tracekit.parts`).
+    """What a part knows of the large run that it was cut from (`tracekit.analysis.parts`).
 
     Attributes
     ----------

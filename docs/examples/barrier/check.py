@@ -5,12 +5,12 @@ import numpy as np
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
+from tracekit.checks.rules.answers import NO, answer, quorum
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.past import Past
+from tracekit.checks.rules.rule import Finding, every, rule
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.results import Violation
-from tracekit.rules.answers import NO, answer, quorum
-from tracekit.rules.facts import Facts
-from tracekit.rules.past import Past
-from tracekit.rules.rule import Finding, every, rule
-from tracekit.rules.timeline import Timeline
 
 ARRIVE, LEAVE = "barrier.arrive", "barrier.leave"
 

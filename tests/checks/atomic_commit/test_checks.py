@@ -9,8 +9,8 @@ import pytest
 
 from tests.checks.atomic_commit.runs import Row, demonstration
 from tests.checks.atomic_commit.test_oracle import results
+from tracekit.base.pages import HEADINGS
 from tracekit.execution import Execution, Options
-from tracekit.pages import HEADINGS
 from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder

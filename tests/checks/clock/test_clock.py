@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from tests.oracle import clocks, order
 from tests.strategies import PROCESSES, examples, executions, trace_of, with_seq
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.kernels import engine
 from tracekit.results import CheckResult, Verdict

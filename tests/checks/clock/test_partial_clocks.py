@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
 

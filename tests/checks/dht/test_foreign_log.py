@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
+from tracekit.api.result import Result
 from tracekit.mappings.mapped import read_mapped
-from tracekit.results import Result, Verdict
+from tracekit.results import Verdict
 
 MAPPING = """
 [text]

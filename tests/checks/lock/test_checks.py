@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tests.checks.lock.events import Row, anomalies, check, event, in_order
-from tracekit.pages import HEADINGS
+from tracekit.base.pages import HEADINGS
 from tracekit.registry import checks
 from tracekit.results import Verdict
 from tracekit.trace.trace import SetAside, SetAsides

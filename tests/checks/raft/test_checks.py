@@ -6,12 +6,12 @@ import numpy as np
 import pytest
 
 from tests.checks.raft.events import Events, anomalies
+from tracekit.base.pages import HEADINGS
 from tracekit.checks.raft.members import Configuration
+from tracekit.checks.rules.answers import MAYBE, NO, YES
 from tracekit.execution import Execution, Options
-from tracekit.pages import HEADINGS
 from tracekit.registry import checks
 from tracekit.results import Verdict
-from tracekit.rules.answers import MAYBE, NO, YES
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.checks.raft.events import Events, anomalies
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.results import Verdict
 
 

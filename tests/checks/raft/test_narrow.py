@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.checks.raft.state import ServerStates
 from tracekit.execution import Execution
 from tracekit.trace.builder import TraceBuilder

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.examples import recording
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 
 RUN = """
     n1 raft.init raft.role=follower raft.term=1 raft.commit=0 raft.log_from=1 raft.entry_terms=[1]

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from tracekit.base.pages import HEADINGS
 from tracekit.execution import Execution, Options
-from tracekit.pages import HEADINGS
 from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder

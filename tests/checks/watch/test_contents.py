@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 from tests.examples import recording
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 
 Event = dict[str, object]
 

@@ -13,7 +13,7 @@ from tests.examples import recording
 from tests.oracle import watch as oracle
 from tests.oracle.watch import Step, Watch
 from tests.strategies import examples
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 
 KEYS, REVISIONS = st.sampled_from(["a", "ab", "b"]), st.integers(1, 6)
 WRITES = st.lists(st.tuples(REVISIONS, KEYS), max_size=8, unique=True)

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from tests.examples import recording
 from tests.oracle import zab as oracle
 from tests.strategies import examples
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 
 PAIRS = st.lists(st.tuples(st.integers(1, 6), st.integers(0, 1)), min_size=1, max_size=6)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.inputs.reading import read_trace
 from tracekit.trace.join import join
 from tracekit.trace.trace import Trace

@@ -13,7 +13,7 @@ import pytest
 
 from benchmarks.etcd import Record, entry, frames, state
 from tests.formats.etcd.files import DOCS, EXAMPLE, FAULTS, joined, violated, written
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.checks.raft.view import Raft
 from tracekit.execution import Execution
 from tracekit.inputs.grouping import group_into_runs

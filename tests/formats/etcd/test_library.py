@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
+from tracekit.api.result import Result
 from tracekit.inputs.reading import read_trace
-from tracekit.results import Result
 
 RUNS = Path(__file__).parent / "library"
 FAULTS = RUNS / "faults.ndjson.gz"

@@ -10,7 +10,7 @@ from hypothesis import HealthCheck, given, settings
 from benchmarks.etcd import entry, frames, header, line, state
 from tests.formats.etcd.files import EXAMPLE, joined, violated, written
 from tests.formats.fuzz import damaged, survives
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.inputs.reading import read_trace
 from tracekit.registry import formats

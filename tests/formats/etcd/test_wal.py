@@ -13,7 +13,7 @@ import tracekit
 from benchmarks.etcd import TABLE, crc32c, entry, frames, header, snapshot, state
 from tests.formats.etcd.files import joined, violated, written
 from tests.formats.fuzz import damaged, survives
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.inputs.reading import read_trace
 from tracekit.kernels.engine import kernels

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 from hypothesis import HealthCheck, given, settings
 
 from tests.formats.fuzz import damaged
-from tracekit.analysis import analyze
+from tracekit.analysis.whole import analyze
 from tracekit.cli.main import tracekit_command
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution

@@ -19,8 +19,8 @@ from tracekit.checks.atomic_commit.transactions import (
     Parties,
     Transactions,
 )
-from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer
-from tracekit.rules.facts import NOT_KNOWN
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer
+from tracekit.checks.rules.facts import NOT_KNOWN
 from tracekit.trace.schema import Kind
 
 

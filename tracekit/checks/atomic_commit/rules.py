@@ -29,10 +29,10 @@ from tracekit.checks.atomic_commit.transactions import (
     Members,
     Transactions,
 )
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.checks.rules.rule import MAX_NAMED, Finding, compared, every, one, rule
 from tracekit.execution import Execution
 from tracekit.results import Violation
-from tracekit.rules.answers import MAYBE, NO, YES, Answers
-from tracekit.rules.rule import MAX_NAMED, Finding, compared, every, one, rule
 from tracekit.trace.schema import Kind
 
 commit_rule = partial(rule, Transactions, domain="commit")

@@ -12,12 +12,12 @@ from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
-from tracekit.rules.facts import NOT_KNOWN, Facts
-from tracekit.rules.fields import is_recorded, missing_fields
-from tracekit.rules.past import Past
-from tracekit.rules.table import Table
-from tracekit.rules.timeline import Timeline
-from tracekit.rules.witness import in_causal_order
+from tracekit.checks.rules.facts import NOT_KNOWN, Facts
+from tracekit.checks.rules.fields import is_recorded, missing_fields
+from tracekit.checks.rules.past import Past
+from tracekit.checks.rules.table import Table
+from tracekit.checks.rules.timeline import Timeline
+from tracekit.checks.rules.witness import in_causal_order
 from tracekit.trace.schema import Kind
 
 NO_VOTE, YES_VOTE = 0, 1

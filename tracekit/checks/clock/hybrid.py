@@ -29,9 +29,9 @@ from tracekit.checks.clock.logical import (
 from tracekit.checks.clock.picture import comparison
 from tracekit.checks.clock.timed import Timed, may_have_learned
 from tracekit.checks.clock.vector import VectorClocks
+from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
 from tracekit.order.hybrid import HybridError, hybrid_errors, largest_causes
-from tracekit.rules.rule import Finding, rule
 from tracekit.trace.schema import Kind
 
 COLUMNS = ("hlc.physical_ns", "hlc.logical")

@@ -23,13 +23,13 @@ from tracekit.checks.clock.logical import (
 )
 from tracekit.checks.clock.timed import Timed
 from tracekit.checks.clock.unpaired import count_sends
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.rule import Finding, never, rule
 from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
 from tracekit.order.candidates import Candidates
 from tracekit.order.matching import NOBODY
 from tracekit.results import Violation
-from tracekit.rules.facts import Facts
-from tracekit.rules.rule import Finding, never, rule
 from tracekit.trace.schema import Kind
 
 

@@ -17,13 +17,13 @@ from tracekit.base.threads import parallel_map, slices
 from tracekit.checks.clock.convention import CLASSES, MIN_EVIDENCE, SEND, Convention
 from tracekit.checks.clock.picture import comparison
 from tracekit.checks.clock.timed import Timed
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.gaps import DeclaredWhole, Gaps
+from tracekit.checks.rules.rows import RowView
+from tracekit.checks.rules.rule import Finding, together
 from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
 from tracekit.results import Violation
-from tracekit.rules.facts import Facts
-from tracekit.rules.gaps import DeclaredWhole, Gaps
-from tracekit.rules.rows import RowView
-from tracekit.rules.rule import Finding, together
 
 WENT_BACK, STOOD_STILL, NOT_AFTER_SEND, MISSING_MERGE, FROM_THE_FUTURE, OWN_JUMPED, RESTARTED = range(1, 8)
 UNKNOWN_PROCESS, DUPLICATE, MISSING, WRONG_COUNT, BEHIND, AHEAD = range(8, 14)

@@ -11,10 +11,10 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.clock.convention import is_convention
+from tracekit.checks.rules.gaps import whole_run
 from tracekit.execution import Execution, transient
 from tracekit.kernels.engine import kernels
 from tracekit.order.program import ProgramOrder
-from tracekit.rules.gaps import whole_run
 from tracekit.trace.schema import Kind
 
 

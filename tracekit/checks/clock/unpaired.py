@@ -15,12 +15,12 @@ from tracekit.base.arrays import Int64, combine_codes, factorize, isin, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.clock.logical import DECLARE, Account, CountingClocks
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.gaps import Gaps
+from tracekit.checks.rules.rule import Finding, never
 from tracekit.order.candidates import Ends
 from tracekit.order.matching import NOBODY
 from tracekit.results import Violation
-from tracekit.rules.facts import Facts
-from tracekit.rules.gaps import Gaps
-from tracekit.rules.rule import Finding, never
 from tracekit.trace.assemble import file_order
 from tracekit.trace.schema import Kind
 

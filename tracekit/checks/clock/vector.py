@@ -34,13 +34,13 @@ from tracekit.checks.clock.logical import (
 from tracekit.checks.clock.picture import comparison
 from tracekit.checks.clock.timed import Timed, may_have_learned
 from tracekit.checks.clock.unpaired import count_sends
+from tracekit.checks.rules.facts import Facts, expand_ranges
+from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
 from tracekit.kernels.clocks import STARTED
 from tracekit.kernels.engine import kernels
 from tracekit.order.recovered import Contradictions
 from tracekit.results import Violation
-from tracekit.rules.facts import Facts, expand_ranges
-from tracekit.rules.rule import Finding, rule
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 

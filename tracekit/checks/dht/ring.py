@@ -14,11 +14,11 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
-from tracekit.rules.answers import MAYBE, NO, YES, Answers
-from tracekit.rules.facts import Facts
-from tracekit.rules.fields import missing_fields
-from tracekit.rules.real_time import RealTime
-from tracekit.rules.timeline import Timeline
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.fields import missing_fields
+from tracekit.checks.rules.real_time import RealTime
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
 POSITIONS = ("dht.node", "dht.successor", "dht.predecessor", "dht.owner", "dht.position")

@@ -18,11 +18,11 @@ from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.dht.picture import DrawnRing
 from tracekit.checks.dht.ring import MAYBE_IN, OUT, Copies, Ring, Stays
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer, unless
+from tracekit.checks.rules.facts import Facts, expand_ranges
+from tracekit.checks.rules.rule import Finding, every, rule
 from tracekit.execution import Execution
 from tracekit.results import Violation
-from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, unless
-from tracekit.rules.facts import Facts, expand_ranges
-from tracekit.rules.rule import Finding, every, rule
 from tracekit.trace.schema import Kind
 
 dht_rule = partial(rule, DrawnRing)

@@ -14,9 +14,9 @@ from tracekit.base.words import count, duration, listed
 from tracekit.checks.leaders.elections import REASONS, failed_candidacies
 from tracekit.checks.leaders.reigns import ENDINGS, clock_of, reigns_of, times_of, vacancies_of
 from tracekit.checks.leaders.roles import Roles, has_leaders, roles_of
+from tracekit.checks.rules.check import check
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult
-from tracekit.rules.check import check
 
 MAX_ENTRIES = 1_000
 """The most entries of each list in the facts. The totals count all of them."""

@@ -10,8 +10,8 @@ from tracekit.checks.leaders.reigns import Reigns, next_stop
 from tracekit.checks.leaders.roles import Roles
 from tracekit.checks.raft.state import ServerStates
 from tracekit.checks.raft.votes import recorded_votes
-from tracekit.rules.facts import Facts
-from tracekit.rules.timeline import Timeline
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
 REASONS = ("stale log", "split vote", "unreachable peers", "candidate crashed", "outbid", None)

@@ -13,9 +13,9 @@ from tracekit.base.words import count, duration, listed
 from tracekit.checks.leaders.reigns import next_stop
 from tracekit.checks.raft.groups import groups_of
 from tracekit.checks.raft.view import Raft
+from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
-from tracekit.rules.rule import Finding, rule
 
 MAX_LISTED = 3
 OUTAGE_FACTOR = 10

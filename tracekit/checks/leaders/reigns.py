@@ -7,8 +7,8 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.leaders.roles import Roles
-from tracekit.rules.facts import Facts
-from tracekit.rules.timeline import Timeline
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

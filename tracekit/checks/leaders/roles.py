@@ -13,8 +13,8 @@ from tracekit.checks.raft.groups import groups_of
 from tracekit.checks.raft.hearsay import known_leaders
 from tracekit.checks.raft.state import CANDIDATE, LEADER, PRE_CANDIDATE, Leaders, ServerStates
 from tracekit.checks.raft.view import Raft
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
-from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

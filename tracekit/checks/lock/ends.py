@@ -9,10 +9,10 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.checks.lock.events import END, EXTEND, Events, Locks
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.real_time import RealTime
 from tracekit.order.real_time import MAX_READING
-from tracekit.rules.answers import MAYBE, NO, YES, Answers
-from tracekit.rules.facts import Facts
-from tracekit.rules.real_time import RealTime
 
 MILLION = 1_000_000
 

@@ -10,10 +10,10 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, difference, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
-from tracekit.rules.answers import MAYBE, NO, YES, Answers
-from tracekit.rules.facts import Facts
-from tracekit.rules.timeline import Timeline
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 

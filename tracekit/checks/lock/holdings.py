@@ -12,10 +12,10 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.lock.ends import Ends, leases
 from tracekit.checks.lock.events import DECIDED, END, EXCLUSIVE, GRANT, HELD, KEEP, UNCLEAR, Events, Locks
+from tracekit.checks.rules.answers import NO, Answers
+from tracekit.checks.rules.facts import Facts, expand_ranges
+from tracekit.checks.rules.real_time import RealTime
 from tracekit.execution import Execution
-from tracekit.rules.answers import NO, Answers
-from tracekit.rules.facts import Facts, expand_ranges
-from tracekit.rules.real_time import RealTime
 from tracekit.trace.schema import Kind
 
 

@@ -9,8 +9,8 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.lock.events import END, GRANT, SHARED, UNCLEAR
 from tracekit.checks.lock.holdings import Holdings
-from tracekit.rules.answers import MAYBE, NO, YES, Answers
-from tracekit.rules.facts import Facts, expand_ranges
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.checks.rules.facts import Facts, expand_ranges
 from tracekit.trace.schema import Kind
 
 MAX_PAIRS = 5_000_000

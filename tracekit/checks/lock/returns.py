@@ -8,8 +8,8 @@ from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.checks.lock.holdings import Holdings
 from tracekit.checks.lock.overlaps import granted_again, may_have_missed
-from tracekit.rules.answers import MAYBE, NO, YES, Answers
-from tracekit.rules.facts import Facts
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.checks.rules.facts import Facts
 
 MAX_PAIRS = 5_000_000
 """The most pairs of a release and a holding that are compared. Cases that would need more stay undecided."""

@@ -17,11 +17,11 @@ from tracekit.checks.lock.holdings import Holdings, decided, held
 from tracekit.checks.lock.overlaps import UNORDERED, certain, overlaps, why_undecided
 from tracekit.checks.lock.picture import lock_violation
 from tracekit.checks.lock.returns import judge_releases, returns
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer
+from tracekit.checks.rules.facts import Facts, first_difference
+from tracekit.checks.rules.rule import Finding, every, one, rule, together
 from tracekit.execution import Execution
 from tracekit.results import Violation
-from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer
-from tracekit.rules.facts import Facts, first_difference
-from tracekit.rules.rule import Finding, every, one, rule, together
 from tracekit.trace.schema import Kind
 
 lock_rule = partial(rule, Locks)

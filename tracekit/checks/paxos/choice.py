@@ -13,7 +13,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.paxos.steps import Acceptors, PaxosSteps
-from tracekit.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 
 
 @immutable

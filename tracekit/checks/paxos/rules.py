@@ -17,10 +17,10 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.paxos.choice import judge_proposals
 from tracekit.checks.paxos.steps import ALL, MISSING, Paxos, PaxosSteps
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer, quorum, unless
+from tracekit.checks.rules.facts import NOT_KNOWN, first_difference
+from tracekit.checks.rules.rule import Finding, every, one, rule
 from tracekit.results import Violation
-from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, quorum, unless
-from tracekit.rules.facts import NOT_KNOWN, first_difference
-from tracekit.rules.rule import Finding, every, one, rule
 from tracekit.trace.schema import Kind
 
 paxos_rule = partial(rule, Paxos)

@@ -13,12 +13,12 @@ from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
+from tracekit.checks.rules.facts import NOT_KNOWN, Facts
+from tracekit.checks.rules.fields import missing_fields
+from tracekit.checks.rules.past import Past
+from tracekit.checks.rules.table import Table
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
-from tracekit.rules.facts import NOT_KNOWN, Facts
-from tracekit.rules.fields import missing_fields
-from tracekit.rules.past import Past
-from tracekit.rules.table import Table
-from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
 ALL = NOT_KNOWN

@@ -12,12 +12,12 @@ from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.checks.rules.facts import NOT_KNOWN, Facts, expand_ranges
+from tracekit.checks.rules.fields import missing_fields
+from tracekit.checks.rules.table import Table
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
-from tracekit.rules.answers import MAYBE, NO, YES, Answers
-from tracekit.rules.facts import NOT_KNOWN, Facts, expand_ranges
-from tracekit.rules.fields import missing_fields
-from tracekit.rules.table import Table
-from tracekit.rules.timeline import Timeline
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 

@@ -13,10 +13,10 @@ from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import both, count, listed
 from tracekit.checks.pbft.messages import VOTES, Messages, Pbft
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer, unless
+from tracekit.checks.rules.facts import NOT_KNOWN, first_difference
+from tracekit.checks.rules.rule import Finding, every, never, one, rule, together
 from tracekit.results import Violation
-from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, unless
-from tracekit.rules.facts import NOT_KNOWN, first_difference
-from tracekit.rules.rule import Finding, every, never, one, rule, together
 from tracekit.trace.schema import Kind
 
 pbft_rule = partial(rule, Pbft)

@@ -10,9 +10,9 @@ from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.pbft.messages import Entries, Messages, Pbft
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.checks.rules.rule import Finding, every, never, rule, together
 from tracekit.results import Violation
-from tracekit.rules.answers import MAYBE, NO, YES, Answers
-from tracekit.rules.rule import Finding, every, never, rule, together
 from tracekit.trace.schema import Kind
 
 UNRECORDED_START = Statement(

@@ -8,8 +8,8 @@ from tracekit.base.arrays import isin
 from tracekit.base.words import listed
 from tracekit.checks.raft.logs import SHORT
 from tracekit.checks.raft.view import Raft
+from tracekit.checks.rules.answers import NO, YES
 from tracekit.kernels.raft import DEPTH, TERM
-from tracekit.rules.answers import NO, YES
 
 
 def damage_of(raft: Raft, at: int, entry: int) -> str:

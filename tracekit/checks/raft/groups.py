@@ -13,9 +13,9 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why, code_of
 from tracekit.checks.raft.state import STATE
 from tracekit.checks.raft.view import Raft
+from tracekit.checks.rules.rule import Finding
 from tracekit.execution import Execution, transient
 from tracekit.results import Violation
-from tracekit.rules.rule import Finding
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace

@@ -14,6 +14,9 @@ from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement
 from tracekit.checks.raft.state import CARRY_ENTRIES, MESSAGES, Applied, Leaders, ServerStates
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, equal, unless
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.past import Past
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.raft import (
     AGREES,
@@ -34,9 +37,6 @@ from tracekit.kernels.raft import (
     TAKEN_FOR,
     TERM,
 )  # fmt: skip
-from tracekit.rules.answers import MAYBE, NO, YES, Answers, equal, unless
-from tracekit.rules.facts import Facts
-from tracekit.rules.past import Past
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.packed import Expanding, Packed, expanded, in_runs, packed_property
 from tracekit.trace.schema import Kind

@@ -13,10 +13,10 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.raft.logs import Logs
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer, majority
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.fields import is_recorded
 from tracekit.kernels.raft import DEPTH, FIRST_ENTRY, LOG_FROM, PARENT, ROOT
-from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, majority
-from tracekit.rules.facts import Facts
-from tracekit.rules.fields import is_recorded
 from tracekit.trace.columns import Column
 from tracekit.trace.packed import Expanding, in_runs
 

@@ -10,7 +10,7 @@ import numpy as np
 from tracekit.checks.raft.logs import MAX_INDEX, SHORT, Logs
 from tracekit.checks.raft.state import ServerStates
 from tracekit.checks.raft.votes import Votes
-from tracekit.rules.table import Table
+from tracekit.checks.rules.table import Table
 
 BEFORE, AFTER = 4, 3
 """How many entries are shown before and after the one in question."""

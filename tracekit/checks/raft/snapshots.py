@@ -8,9 +8,9 @@ from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.raft.logs import Logs
 from tracekit.checks.raft.state import ServerStates
+from tracekit.checks.rules.answers import YES, Answers, answer, unless
+from tracekit.checks.rules.facts import Facts
 from tracekit.kernels.raft import DEPTH
-from tracekit.rules.answers import YES, Answers, answer, unless
-from tracekit.rules.facts import Facts
 from tracekit.trace.schema import Kind
 
 

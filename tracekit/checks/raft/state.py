@@ -11,10 +11,10 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin, union, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
+from tracekit.checks.rules.answers import Answers, unless
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
-from tracekit.rules.answers import Answers, unless
-from tracekit.rules.facts import Facts
-from tracekit.rules.timeline import Timeline
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.packed import packed_property
 from tracekit.trace.schema import Kind

@@ -14,11 +14,11 @@ from tracekit.checks.raft.picture import logs_at, votes_in
 from tracekit.checks.raft.snapshots import Snapshots, recorded_snapshots
 from tracekit.checks.raft.state import ServerStates
 from tracekit.checks.raft.votes import Votes, recorded_votes, unrecorded_own_votes, votes_in_responses
+from tracekit.checks.rules.answers import Answers
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.past import Past
+from tracekit.checks.rules.rule import Finding, every
 from tracekit.results import Violation
-from tracekit.rules.answers import Answers
-from tracekit.rules.facts import Facts
-from tracekit.rules.past import Past
-from tracekit.rules.rule import Finding, every
 from tracekit.trace.schema import Kind
 
 

@@ -8,7 +8,7 @@ from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.raft.logs import Logs
 from tracekit.checks.raft.state import Leaders, ServerStates
-from tracekit.rules.facts import Facts
+from tracekit.checks.rules.facts import Facts
 from tracekit.trace.schema import Kind
 
 REQUEST, RESPONSE = "raft.request_vote", "raft.request_vote_response"

@@ -13,10 +13,10 @@ from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.request.requests import Requests, spans_recorded
 from tracekit.checks.request.waterfall import waterfall
+from tracekit.checks.rules.check import check
 from tracekit.execution import Execution, Options
 from tracekit.order.spans import combined, roots
 from tracekit.results import CheckResult, Violation
-from tracekit.rules.check import check
 
 MAX_LISTED, MAX_KEPT = 3, 20
 """How many groups a remark names, and how many the facts keep. The rest are only counted."""

@@ -9,12 +9,12 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from tracekit.base.arrays import order_by
+from tracekit.checks.rules.rule import Finding, rule
 from tracekit.checks.snapshot.channel_states import compare_channel_states, compare_channel_sums, with_listed_messages
 from tracekit.checks.snapshot.global_state import judge, once
 from tracekit.checks.snapshot.reading import MARKER, Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels
 from tracekit.checks.snapshot.violations import forbid
-from tracekit.rules.rule import Finding, rule
 
 
 @rule(

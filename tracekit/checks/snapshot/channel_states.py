@@ -10,11 +10,11 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, factorize, isin
 from tracekit.base.statements import Statement, Why
+from tracekit.checks.rules.rule import Finding
 from tracekit.checks.snapshot.amounts import Amounts
 from tracekit.checks.snapshot.reading import Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Pairs
 from tracekit.checks.snapshot.violations import forbid
-from tracekit.rules.rule import Finding
 
 
 def with_listed_messages(s: Snapshots, c: Channels) -> Channels:

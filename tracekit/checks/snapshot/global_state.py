@@ -11,15 +11,15 @@ import numpy as np
 from tracekit.base.arrays import Int64, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
+from tracekit.checks.rules.answers import answer, unless
+from tracekit.checks.rules.facts import expand_ranges
+from tracekit.checks.rules.rule import Finding, every, together
 from tracekit.checks.snapshot.amounts import Amounts
 from tracekit.checks.snapshot.reading import Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes
 from tracekit.checks.snapshot.violations import Subject, describe_violation, forbid, snapshot_name
 from tracekit.order.cuts import Cut
 from tracekit.results import Violation
-from tracekit.rules.answers import answer, unless
-from tracekit.rules.facts import expand_ranges
-from tracekit.rules.rule import Finding, every, together
 from tracekit.trace.schema import Kind
 
 MAX_CERTIFICATE_EVENTS = 3_000

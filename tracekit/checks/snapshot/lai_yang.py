@@ -14,13 +14,13 @@ from tracekit.base.arrays import Bool, Int64, difference
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
+from tracekit.checks.rules.rule import Finding, rule
 from tracekit.checks.snapshot.channel_states import compare_channel_states, with_listed_messages
 from tracekit.checks.snapshot.global_state import judge, once
 from tracekit.checks.snapshot.reading import CHANNEL_STATE, RECORD, Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes
 from tracekit.checks.snapshot.violations import forbid
 from tracekit.execution import Execution
-from tracekit.rules.rule import Finding, rule
 
 
 def _applies(execution: Execution) -> bool:

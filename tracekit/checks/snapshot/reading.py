@@ -13,11 +13,11 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, isin, union, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
+from tracekit.checks.rules.facts import expand_ranges
+from tracekit.checks.rules.fields import missing_fields
+from tracekit.checks.rules.timeline import Timeline
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Messages, Notes, Pairs, Traffic
 from tracekit.order.matching import Origin
-from tracekit.rules.facts import expand_ranges
-from tracekit.rules.fields import missing_fields
-from tracekit.rules.timeline import Timeline
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 

@@ -8,7 +8,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.immutable import immutable
-from tracekit.rules.facts import Facts, expand_ranges
+from tracekit.checks.rules.facts import Facts, expand_ranges
 
 UNRECORDED = 1 << 62
 """The position of an event that is not recorded. It sorts after all others."""

@@ -10,11 +10,11 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
+from tracekit.checks.rules.answers import answer, unless
+from tracekit.checks.rules.rule import Finding, every
 from tracekit.checks.snapshot.reading import EVENTS, Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED, Notes, Pairs
 from tracekit.results import Violation
-from tracekit.rules.answers import answer, unless
-from tracekit.rules.rule import Finding, every
 
 Subject = Literal["channel", "sender", "receiver", "snapshot"]
 """What a violation is about: a channel, the process at one of its ends, or the snapshot as a whole."""

@@ -8,16 +8,16 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
+from tracekit.analysis.analyst import HORIZON, Resources
+from tracekit.analysis.follow.checker import Checker, Progress
+from tracekit.analysis.follow.follower import Follower, Status
+from tracekit.analysis.follow.inputs import Input
+from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.follow.sources import Feed
 from tracekit.base.threads import Task
 from tracekit.cli.follow import Terminal
 from tracekit.errors import TracekitError
-from tracekit.follow.checker import Checker, Progress
-from tracekit.follow.follower import Follower, Status
-from tracekit.follow.inputs import Input
-from tracekit.follow.logs import Log
-from tracekit.follow.sources import Feed
 from tracekit.inputs.config import find_config
-from tracekit.parts.analyst import HORIZON, Resources
 from tracekit.record.history import History
 from tracekit.results import Violation
 from tracekit.trace.memory import BASE

@@ -1,4 +1,4 @@
-"""Models of transactional stores. `tracekit.isolation` judges them, so they only carry options about the store."""
+"""Models of transactional stores. The isolation checks judge them, so they only carry options about the store."""
 
 from __future__ import annotations
 

@@ -11,22 +11,22 @@ from typing import Any
 
 import numpy as np
 
+from tracekit.analysis.result import RunResult
 from tracekit.base.arrays import Rows, order_by
 from tracekit.execution import Execution
 from tracekit.report.html.article import Article
 from tracekit.report.html.packing import plain
-from tracekit.results import Result
 
 MAX_OPERATIONS, MAX_EVENTS = 1_000, 200_000
 """How many operations are explained, in runs of up to what size. Each takes about a millisecond."""
 
 
-def explanations(result: Result, execution: Execution, articles: Sequence[Article]) -> list[dict[str, Any]]:
+def explanations(result: RunResult, execution: Execution, articles: Sequence[Article]) -> list[dict[str, Any]]:
     """Explains the operations nearest to the findings, or else the first ones. The most relevant come first."""
     trace = execution.trace
     if len(trace) > MAX_EVENTS or trace.outline is not None or not len(execution.operations):
         return []
-    from tracekit.why import explain
+    from tracekit.explain.why import explain
 
     violations = [(article, article.violation) for article in articles if article.violation]
     anchors = {(article.check.check, violation.culprit): article.id for article, violation in reversed(violations)}

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from tracekit.base.immutable import immutable_value
+from tracekit.checks.rules.check import Check
 from tracekit.report.finding import sentences
 from tracekit.results import CheckResult, Step, Verdict, Violation
-from tracekit.rules.check import Check
 
 
 @immutable_value

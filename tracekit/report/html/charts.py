@@ -13,8 +13,8 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.base.words import count, duration
-from tracekit.consistency.session_history import applies
-from tracekit.consistency.staleness.measure import staleness_of
+from tracekit.checks.consistency.session_history import applies
+from tracekit.checks.consistency.staleness.measure import staleness_of
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
 from tracekit.order.clocks import Readings

@@ -14,10 +14,11 @@ from typing import Any
 
 import numpy as np
 
+from tracekit.analysis.blame import causes_first
+from tracekit.analysis.causes import explained, with_server_events
+from tracekit.analysis.result import RunResult
 from tracekit.base import shell
 from tracekit.base.statements import code_of, facts_of
-from tracekit.blame import causes_first
-from tracekit.causes import explained, with_server_events
 from tracekit.execution import Execution
 from tracekit.order.matching import Origin
 from tracekit.registry import checks
@@ -36,7 +37,7 @@ from tracekit.report.html.leaders import leaders_picture
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
 from tracekit.report.measurements import measured
-from tracekit.results import CheckResult, Result, Step, Verdict
+from tracekit.results import CheckResult, Step, Verdict
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.schema import Kind
 
@@ -68,7 +69,7 @@ class Report:
     """
 
     def __init__(
-        self, result: Result, execution: Execution, prefix: str = "", compared: tuple[Divergence, int] | None = None
+        self, result: RunResult, execution: Execution, prefix: str = "", compared: tuple[Divergence, int] | None = None
     ) -> None:
         self.result, self.execution, self.prefix, self.compared = result, execution, prefix, compared
         path = result.trace.path or "TRACE"

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import cache
 
 from tracekit.base.immutable import immutable_value
-from tracekit.consistency.ladder import FAMILIES, IMPLIES, RELATED, implied
+from tracekit.checks.consistency.ladder import FAMILIES, IMPLIES, RELATED, implied
 from tracekit.execution import Execution
 from tracekit.report.headline import BACKGROUND, what_holds
 from tracekit.report.html.article import Article

@@ -17,6 +17,7 @@ from typing import Any
 import jinja2
 from markupsafe import Markup
 
+from tracekit.analysis.result import RunResult
 from tracekit.base.statements import facts_of
 from tracekit.base.words import as_sentence, duration
 from tracekit.execution import Execution
@@ -26,10 +27,9 @@ from tracekit.report.html.data import SIZE, Report
 from tracekit.report.html.packing import compress, visible
 from tracekit.report.html.scripts import page_script, static
 from tracekit.report.measurements import extent
-from tracekit.results import Result
 from tracekit.trace.output import unwritable, write_whole
 
-Runs = Sequence[tuple[Result, Execution]]
+Runs = Sequence[tuple[RunResult, Execution]]
 PathLike = os.PathLike[str] | str
 STYLE, SCRIPT, PLOTLY = "style.css", "report.js", "plotly.js"
 NANOSECONDS = re.compile(r",?[ _]ns(?![a-z])")
@@ -38,7 +38,7 @@ DATA = "<!--data-->"
 
 
 def write_report(
-    runs: Runs | Result,
+    runs: Runs | RunResult,
     execution: Execution | PathLike,
     path: PathLike | None = None,
     /,
@@ -80,12 +80,12 @@ def write_report(
     write_whole(target, lambda file: file.write(text), "the report")
 
 
-def render_report(result: Result, execution: Execution) -> str:
+def render_report(result: RunResult, execution: Execution) -> str:
     """Renders the report of one analysis as a string."""
     return page([Report(result, execution)])
 
 
-def write_difference(divergence: Divergence, results: Sequence[Result], path: PathLike) -> None:
+def write_difference(divergence: Divergence, results: Sequence[RunResult], path: PathLike) -> None:
     """Writes a report that compares two runs and opens where they diverge. Raises like `write_report`."""
     reports = [Report(results[k], run, f"{k + 1}/", (divergence, k)) for k, run in enumerate(divergence.runs)]
     text = page(reports).encode()

@@ -11,9 +11,9 @@ from tracekit.base.words import count
 from tracekit.checks.raft.groups import has_only_elections, in_each_group
 from tracekit.checks.raft.state import STATE, occurs
 from tracekit.checks.raft.view import Raft
+from tracekit.checks.rules.check import CheckFunction
+from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
-from tracekit.rules.check import CheckFunction
-from tracekit.rules.rule import Finding, rule
 
 MEMBERS_CHANGE = occurs(("raft.entry_configurations",), "raft.change_configuration")
 TERM, ROLE, VOTE, COMMIT, LOG = "raft.term", "raft.role", "raft.vote", "raft.commit", "raft.log_from"

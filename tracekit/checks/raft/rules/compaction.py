@@ -15,9 +15,9 @@ from tracekit.checks.raft.rules.common import (
 from tracekit.checks.raft.snapshots import committed_before, last_entries, progress_beyond
 from tracekit.checks.raft.state import occurs
 from tracekit.checks.raft.view import Raft
+from tracekit.checks.rules.answers import NO
+from tracekit.checks.rules.rule import Finding, every
 from tracekit.results import Violation
-from tracekit.rules.answers import NO
-from tracekit.rules.rule import Finding, every
 
 
 @raft_rule(

@@ -17,9 +17,9 @@ from tracekit.checks.raft.rules.common import (
 from tracekit.checks.raft.state import LEADER, Leaders
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.raft.votes import Votes, may_have_voted, votes_in_responses
+from tracekit.checks.rules.answers import YES, unless
+from tracekit.checks.rules.rule import Finding, one
 from tracekit.results import Violation
-from tracekit.rules.answers import YES, unless
-from tracekit.rules.rule import Finding, one
 from tracekit.trace.schema import Kind
 
 

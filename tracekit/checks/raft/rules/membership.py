@@ -15,11 +15,11 @@ from tracekit.checks.raft.rules.common import (
     raft_rule,
 )
 from tracekit.checks.raft.view import Raft
+from tracekit.checks.rules.answers import NO, YES, answer, equal, unless
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.fields import is_recorded
+from tracekit.checks.rules.rule import Finding, every
 from tracekit.results import Violation
-from tracekit.rules.answers import NO, YES, answer, equal, unless
-from tracekit.rules.facts import Facts
-from tracekit.rules.fields import is_recorded
-from tracekit.rules.rule import Finding, every
 
 
 class Change(IntEnum):

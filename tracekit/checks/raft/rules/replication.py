@@ -20,10 +20,10 @@ from tracekit.checks.raft.rules.common import (
     without_commands,
 )
 from tracekit.checks.raft.view import Raft
+from tracekit.checks.rules.answers import YES, answer
+from tracekit.checks.rules.facts import Facts, first_difference
+from tracekit.checks.rules.rule import Finding, every, one
 from tracekit.results import Violation
-from tracekit.rules.answers import YES, answer
-from tracekit.rules.facts import Facts, first_difference
-from tracekit.rules.rule import Finding, every, one
 
 
 @raft_rule("raft.leader-append-only", "log entry", ROLE, LOG, method="log changes while leading")

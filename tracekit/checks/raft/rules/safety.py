@@ -19,11 +19,11 @@ from tracekit.checks.raft.rules.common import (
 from tracekit.checks.raft.state import Applied
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.raft.votes import candidacies
+from tracekit.checks.rules.answers import answer
+from tracekit.checks.rules.facts import first_difference
+from tracekit.checks.rules.fields import is_recorded, missing_fields
+from tracekit.checks.rules.rule import Finding, every, one
 from tracekit.results import Violation
-from tracekit.rules.answers import answer
-from tracekit.rules.facts import first_difference
-from tracekit.rules.fields import is_recorded, missing_fields
-from tracekit.rules.rule import Finding, every, one
 
 
 @raft_rule("raft.vote-up-to-date", "vote", VOTE, method="last term, then last index, at each vote")

@@ -1,0 +1,23 @@
+"""Every regression case, read in pieces and checked in parts, gets its verdicts or UNKNOWN."""
+
+import random
+
+import pytest
+
+from tests.analysis.parts.forcing import analyze, force_parts, verdicts
+from tests.test_cases import CASES
+
+
+@pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
+def test_a_case(case, monkeypatch, capsys):
+    monkeypatch.chdir(case["folder"])
+    whole_code, whole, _ = analyze(capsys, *case["run"])
+    events = max((run["trace"]["events"] for run in whole), default=0)
+    force_parts(monkeypatch, max(1, round(events / random.Random(case["name"]).uniform(1.5, 5))))
+    code, merged, errors = analyze(capsys, *case["run"])
+    assert code in (whole_code, 3), errors
+    for one, other in zip(whole, merged, strict=True):
+        assert other["trace"]["path"] == one["trace"]["path"]
+        for name, verdict in verdicts(other).items():
+            assert verdict in (verdicts(one).get(name), "unknown"), name
+        assert verdicts(one).keys() <= verdicts(other).keys() or code == 3

@@ -1,0 +1,243 @@
+"""Real Dask workers and an S3 server, all on the loopback address."""
+
+import os
+import signal
+import socket
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pyarrow.fs
+import pyarrow.parquet as pq
+import pytest
+from distributed import Client, LocalCluster
+
+from benchmarks.recordings import record
+from tests.analysis.parts.forcing import analyze, force_parts
+from tests.analysis.parts.test_files import findings
+from tracekit.analysis.parts import cluster as engine
+from tracekit.errors import TracekitError
+from tracekit.trace import storage
+
+pytestmark = pytest.mark.usefixtures("in_own_folder")
+SAMPLES = Path(__file__).parents[3] / "sample_traces"
+
+
+def free_port():
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        return listener.getsockname()[1]
+
+
+def settings_for(port):
+    """Nothing may be looked up anywhere else."""
+    return {
+        "AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}", "AWS_ENDPOINT_URL_S3": f"http://127.0.0.1:{port}",
+        "AWS_REGION": "us-east-1", "AWS_DEFAULT_REGION": "us-east-1", "AWS_ACCESS_KEY_ID": "test",
+        "AWS_SECRET_ACCESS_KEY": "test", "AWS_EC2_METADATA_DISABLED": "true", "NO_PROXY": "127.0.0.1",
+        "no_proxy": "127.0.0.1", "AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
+    }  # fmt: skip
+
+
+@pytest.fixture(scope="module")
+def history(tmp_path_factory):
+    return record("register-1000-broken.parquet", tmp_path_factory.mktemp("history"), 0.03)
+
+
+@pytest.fixture(scope="module")
+def s3(history):
+    """A bucket with the history in several files. Yields Arrow's file system."""
+    port = free_port()
+    with pytest.MonkeyPatch.context() as patch:
+        for name, value in settings_for(port).items():
+            patch.setenv(name, value)
+        command = [sys.executable, "-m", "moto.server", "-H", "127.0.0.1", "-p", str(port)]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as server:
+            try:
+                while server.poll() is None and not _is_listening(port):
+                    time.sleep(0.05)
+                files = pyarrow.fs.S3FileSystem(
+                    endpoint_override=f"http://127.0.0.1:{port}", region="us-east-1", access_key="test",
+                    secret_key="test", allow_bucket_creation=True,
+                )  # fmt: skip
+                files.create_dir("bucket")
+                table = pq.read_table(history)
+                for number, start in enumerate(range(0, len(table), 15_000)):
+                    pq.write_table(table.slice(start, 15_000), f"bucket/run/part-{number}.parquet", filesystem=files)
+                yield files
+            finally:
+                server.terminate()
+
+
+def _is_listening(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+@pytest.fixture(scope="module")
+def cluster(s3):
+    """Two worker processes, which are started again if they die, and which know the S3 server."""
+    options = {"dashboard": False, "dashboard_address": "127.0.0.1:0", "allowed_failures": 10}
+    with (
+        LocalCluster(
+            n_workers=2, threads_per_worker=1, host="127.0.0.1", memory_limit="2GB", scheduler_kwargs=options
+        ) as local,
+        Client(local, set_as_default=False) as client,
+    ):
+        yield client
+
+
+def on(cluster):
+    return "--engine", f"dask:{cluster.scheduler.address}"
+
+
+def scratch_files(s3):
+    entries = s3.get_file_info(pyarrow.fs.FileSelector("bucket/tmp", recursive=True, allow_not_found=True))
+    return [entry.path for entry in entries]
+
+
+@pytest.fixture
+def local(history, capsys):
+    code, (run,), _ = analyze(capsys, history)
+    assert code == 1
+    return findings(run)
+
+
+def test_a_local_cluster_gives_the_local_result(history, local, capsys):
+    code, runs, errors = analyze(capsys, history, "--engine", "dask:2")
+    assert (code, errors) == (1, "") and list(map(findings, runs)) == [local] and runs[0]["cuts"][0]["parts"] >= 4
+
+
+def test_a_worker_that_is_killed_in_each_round_costs_only_time(cluster, s3, local, monkeypatch, capsys):
+    starmap, killed, folder = engine.Cluster.starmap, [], Path.cwd()
+
+    def with_a_death(self, function, tasks):
+        marker = folder / f"round-{len(killed)}"
+        killed.append(marker)
+
+        def dies_once(*arguments):
+            result = function(*arguments)  # It dies after writing its files, which the next attempt must not mind.
+            try:
+                marker.touch(exist_ok=False)
+            except FileExistsError:
+                return result
+            return os.kill(os.getpid(), signal.SIGKILL)
+
+        return starmap(self, dies_once, tasks)
+
+    monkeypatch.setattr(engine.Cluster, "starmap", with_a_death)
+    force_parts(monkeypatch, 15_000)
+    code, (run,), errors = analyze(capsys, "s3://bucket/run/", *on(cluster), "--scratch", "s3://bucket/tmp")
+    assert (code, findings(run)) == (1, local), errors
+    assert len(killed) >= 4 and all(marker.exists() for marker in killed) and not scratch_files(s3)
+
+
+def test_a_result_may_take_long_to_arrive(cluster):
+    class Slow:
+        def __reduce__(self):
+            time.sleep(1.5)
+            return str, ("arrived",)
+
+    assert list(engine.Cluster(cluster, "", 2, 1 << 30).starmap(Slow, [()])) == ["arrived"]
+
+
+def test_a_cluster_that_has_lost_its_workers_is_an_error(monkeypatch):
+    monkeypatch.setattr(engine, "WORKERS_S", 0.5)
+    with (
+        engine._local(0) as empty,
+        Client(empty, set_as_default=False) as client,
+        pytest.raises(TracekitError) as error,
+    ):
+        list(engine.Cluster(client, "", 1, 1 << 30).starmap(int, [()]))
+    assert error.value.code == "TK116" and "no worker" in error.value.found
+
+
+def test_no_rows_pass_through_the_client(cluster, history, local, monkeypatch, capsys):
+    def refuse(*arguments):
+        raise AssertionError("the client reads rows")
+
+    for method in ("splits.RowGroups.pieces", "scratch.Scratch.read", "scratch.Scratch.write"):
+        monkeypatch.setattr(f"tracekit.analysis.parts.{method}", refuse)
+    code, (run,), errors = analyze(capsys, history, *on(cluster))
+    assert (code, findings(run)) == (1, local), errors
+
+
+def test_windows_and_text_on_a_worker(cluster, monkeypatch, capsys):
+    path = record("register-1.pairs", Path(), 0.01)
+    force_parts(monkeypatch, 3000)
+    code, (run,), errors = analyze(capsys, path, "--from", f"{path}.toml", *on(cluster))
+    assert code == 0 and run["cuts"][0]["cut"] == "by time" and run["cuts"][0]["parts"] > 3, errors
+
+
+def test_many_runs_are_spread(cluster, monkeypatch, capsys):
+    runs = sorted(SAMPLES.glob("raft*.parquet"))[:6]
+    code, results, _ = analyze(capsys, *runs, "--separate")
+    monkeypatch.setattr("tracekit.analysis.analyst.check_whole", None)
+    spread_code, spread, errors = analyze(capsys, *runs, "--separate", *on(cluster))
+    assert (spread_code, list(map(findings, spread))) == (code, list(map(findings, results))), errors
+    assert [run["trace"]["path"] for run in spread] == list(map(str, runs))
+
+
+def test_a_worker_with_another_version_is_an_error(cluster, history, capsys):
+    def set_version(text):
+        from tracekit import version
+
+        version.TOOL = text
+
+    cluster.run(set_version, "tracekit 0.0.1")
+    try:
+        code, runs, errors = analyze(capsys, history, *on(cluster))
+    finally:
+        cluster.run(set_version, engine.TOOL)
+    assert (code, runs) == (2, []) and "a different version of tracekit" in errors and "0.0.1" in errors
+
+
+def test_an_unreachable_scheduler_is_an_error(history, monkeypatch, capsys):
+    monkeypatch.setattr(engine, "CONNECT_S", 0.5)
+    code, runs, errors = analyze(capsys, history, "--engine", f"dask:tcp://127.0.0.1:{free_port()}")
+    assert (code, runs) == (2, []) and "TK116" in errors and "scheduler is running" in errors
+
+
+def test_without_dask_the_error_names_the_extra(history, monkeypatch, capsys):
+    monkeypatch.setitem(sys.modules, "distributed", None)
+    code, _, errors = analyze(capsys, history, "--engine", "dask")
+    assert code == 2 and "tracekit[cluster]" in errors
+
+
+@pytest.mark.parametrize("address", ["s3://bucket/run", "s3://bucket/run/"])
+def test_a_run_in_object_storage_that_fits_is_read_whole(address, s3, local, capsys):
+    code, (run,), _ = analyze(capsys, address)
+    assert (code, findings(run), run["cuts"], run["trace"]["path"]) == (1, local, [], "s3://bucket/run")
+
+
+def test_logs_in_object_storage_are_found_by_a_glob(s3, monkeypatch, capsys):
+    with s3.open_output_stream("bucket/logs/history.edn.gz") as stream:
+        stream.write(record("register-1000-broken.edn", Path(), 0.03).read_bytes())
+    force_parts(monkeypatch, 20_000)
+    code, (run,), errors = analyze(capsys, "s3://bucket/logs/*.gz")
+    assert code == 1 and run["cuts"], errors
+
+
+def test_a_missing_object_is_an_error(s3, capsys):
+    code, _, errors = analyze(capsys, "s3://bucket/nothing.parquet")
+    assert code == 2 and "the file does not exist" in errors and "s3://bucket/nothing.parquet" in errors
+
+
+@pytest.mark.parametrize("in_parts", [False, True])
+@pytest.mark.parametrize("failing", [1, 9, 20, 27])
+def test_a_failed_download_is_an_error(failing, in_parts, s3, monkeypatch, capsys):
+    init, downloads = storage._Download.__init__, []
+
+    class Breaking:
+        def __init__(self, file):
+            self.size, self.close, self.file = file.size, file.close, file
+
+        def read_at(self, size, position):
+            downloads.append(size)
+            return self.file.read_at(size, position)[: size // 2 if len(downloads) >= failing else size]
+
+    monkeypatch.setattr(storage._Download, "__init__", lambda self, file, at: init(self, Breaking(file), at))
+    if in_parts:
+        force_parts(monkeypatch, 15_000)
+    code, _, errors = analyze(capsys, "s3://bucket/run")
+    assert code == 2 and "TK115" in errors and "the download ended early" in errors

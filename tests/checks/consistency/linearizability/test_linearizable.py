@@ -1,0 +1,150 @@
+"""consistency.linearizable against its definition, on small random histories; interpreted and compiled."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from benchmarks.workloads.objects import compare_and_set
+from tests.checks.consistency.histories import by_definition, cells_of_ops, empty, histories, trace_of
+from tests.oracle.linearizability import Op, explains, linearizable
+from tests.strategies import examples
+from tracekit.analysis.whole import analyze
+from tracekit.checks.consistency.findings import Undecided
+from tracekit.checks.consistency.linearizability.search import exhaustive, narrow
+from tracekit.checks.consistency.linearizability.search.sweep import Sweep, open_at_once
+from tracekit.checks.consistency.subhistories import without_unobserved
+from tracekit.execution import Budget, Options
+from tracekit.inputs.reading import read_trace
+from tracekit.results import CheckResult, Verdict
+from tracekit.trace.trace import Trace
+
+MANY = examples(250)
+
+
+def judge(trace: Trace, model: str | None = None, **options: Any) -> CheckResult:
+    result = analyze(trace, check=["consistency.linearizable"], options=Options(model=model, **options))
+    [found] = [c for c in result.checks if c.check == "consistency.linearizable"]
+    return found
+
+
+def verdict_of(holds: bool) -> Verdict:
+    return Verdict.HOLDS if holds else Verdict.VIOLATED
+
+
+def relevant(ops: list[Op]) -> bool:
+    """Whether the check can decide: without an invocation it does not apply, without any value it knows nothing, and
+    where nobody was answered it judges nothing."""
+    answered = any(op.outcome != "info" and op.end is not None for op in ops)
+    return answered and any(op.start is not None for op in ops) and "value" in trace_of(ops)
+
+
+def compare(ops: list[Op], model: str, **oracle: Any) -> None:
+    if not relevant(ops):
+        return
+    found = judge(trace_of(ops), empty(model))
+    assert by_definition(found) == verdict_of(linearizable(ops, **oracle)), (found.reasons, found.violations)
+    if found.verdict is Verdict.HOLDS and found.certificate:
+        certified(ops, found, **oracle)
+
+
+def certified(ops: list[Op], found: CheckResult, **oracle: Any) -> None:
+    """The certificate is legal, keeps real time, and has everything that certainly happened."""
+    [entry] = found.certificate["keys"]
+    order = [int(event.partition(":")[0][1:]) for event in entry["order"]]
+    assert len(set(order)) == len(order)
+    assert explains([ops[i] for i in order], kv=oracle.get("kv", False))
+    for i, op in enumerate(ops):
+        nil = oracle.get("nil_any") and op.f == "read" and op.answer is None
+        assert i in order or op.outcome != "ok" or nil
+
+
+@MANY
+@given(histories(unique=True, most=7))
+def test_registers_of_unique_values(ops: list[Op]) -> None:
+    compare(ops, "register")
+
+
+@MANY
+@given(histories(most=7))
+def test_registers_of_repeated_values(ops: list[Op]) -> None:
+    compare(ops, "register")
+
+
+@MANY
+@given(histories(("read", "write", "cas", "cas"), values=(1, 2)))
+def test_compare_and_set(ops: list[Op]) -> None:
+    compare(ops, "cas-register")
+
+
+@MANY
+@given(histories(("read", "write", "cas", "cas"), values=(1, 2)))
+def test_a_failed_cas_may_assert_that_the_value_differed(ops: list[Op]) -> None:
+    compare(ops, "cas-register:fail=asserts", fail_asserts=True)
+
+
+@MANY
+@given(histories(("read", "write", "cas"), values=(1, 2)))
+def test_a_read_of_nil_may_constrain_nothing(ops: list[Op]) -> None:
+    compare(ops, "cas-register:nil=any", nil_any=True)
+
+
+@MANY
+@given(histories(("read", "write", "cas", "append", "append"), values=("", "a", "ab", "b"), lost=False))
+def test_key_value_with_append(ops: list[Op]) -> None:
+    compare(ops, "kv", kv=True)
+
+
+@MANY
+@given(histories(("read", "write"), values=("", "a"), unique=False))
+def test_an_absent_key_reads_as_null_or_as_empty(ops: list[Op]) -> None:
+    compare(ops, "kv", kv=True)
+
+
+@examples(100)
+@given(histories(("read", "write", "cas", "append"), values=("a", "ab", "b"), most=7))
+def test_the_compiled_search_says_the_same(ops: list[Op]) -> None:
+    subhistories = without_unobserved(cells_of_ops(ops, "kv"))
+    interpreted, compiled = (exhaustive.decide(subhistories, Budget(60), scale=scale) for scale in (1, 10**9))
+    assert interpreted.methods == compiled.methods and interpreted.facts == compiled.facts
+    assert {key: order.tolist() for key, order in interpreted.orders.items()} == {
+        key: order.tolist() for key, order in compiled.orders.items()
+    }
+    for key, broken in interpreted.broken.items():
+        assert broken.describe(Budget(60)) == compiled.broken[key].describe(Budget(60))
+
+
+@examples(100)
+@given(histories(("read", "write", "cas"), values=(1, 2, 3), most=8))
+def test_configurations_are_bounded_by_what_is_open_at_once(ops: list[Op]) -> None:
+    """One value, k operations open at once: 2^k frontiers, and at each the value of one of k last writes, or none."""
+    subhistories = cells_of_ops(ops, "cas-register")
+    widest = int(open_at_once(subhistories).max())
+    assert exhaustive.decide(subhistories, Budget(60)).facts.get("configurations", 1) <= 2**widest * (widest + 1)
+
+
+@MANY
+@given(histories(("read", "write", "cas", "cas"), values=(1, 2), most=8, lost=False), st.sampled_from((1, 2, 9)))
+def test_the_likely_configurations_first_changes_no_verdict(ops: list[Op], every: int) -> None:
+    """Also where nearly all are left out at first: what then fails is not believed."""
+    subhistories = cells_of_ops(ops, "cas-register")
+    if not len(subhistories.key):
+        return
+    alone = Sweep(subhistories, int(open_at_once(subhistories).max()), logged=True)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(narrow, "BEAM_WIDTH", 1)
+        patch.setattr(narrow, "CHECKPOINT_EVERY", every)
+        found = narrow.follow(alone, Budget(60), 1)
+    assert (found is None) == linearizable(ops) and not isinstance(found, Undecided)
+    for _, order in alone.orders():
+        assert explains([ops[int(subhistories.history.event(i).partition(":")[0][1:])] for i in order.tolist()])
+
+
+def test_a_hundred_clients_of_one_register_are_decided(tmp_path: Path) -> None:
+    compare_and_set(3000, keys=1, clients=100).parquet(tmp_path / "run.parquet")
+    found = judge(read_trace(tmp_path / "run.parquet"), "cas-register", budget_s=10)
+    assert found.verdict is Verdict.HOLDS and found.facts["configurations"] < 10_000

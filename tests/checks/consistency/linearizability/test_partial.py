@@ -1,0 +1,106 @@
+"""Of a search that runs out of time: the linearization of what it got through, against the definition."""
+
+from __future__ import annotations
+
+import random
+from typing import Any
+
+import pytest
+
+from tests.checks.consistency.histories import cells_of_ops, object_history, text
+from tests.checks.consistency.linearizability.test_linearizable import judge
+from tests.oracle.linearizability import Op
+from tracekit.checks.consistency.linearizability.search import exhaustive, sweep
+from tracekit.checks.consistency.subhistories import Subhistories
+from tracekit.execution import Budget
+from tracekit.history.models import ANY, COMPUTED
+from tracekit.kernels import linearizability_search as layout
+from tracekit.results import Verdict
+from tracekit.trace.builder import TraceBuilder
+
+
+class Asked(Budget):
+    """Time that runs out when it has been asked for so many times."""
+
+    @property
+    def left(self) -> float:
+        self.seconds -= 1
+        return self.seconds
+
+
+@pytest.fixture
+def one_step_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The kernel stops after every step, and the clock is looked at."""
+    for name in ("linearizability_search", "linearizability_transitions"):
+        sweep.kernels(name, work=1)
+    real = sweep.kernels
+
+    class Slow:
+        def __init__(self, run: Any) -> None:
+            self.run = run
+
+        def __getattr__(self, name: str) -> Any:
+            return getattr(self.run, name)
+
+        def advance(self, progress: Any, *others: Any) -> int:
+            progress[layout.STEPS] = 1
+            return int(self.run.advance(progress, *others))
+
+    monkeypatch.setattr(sweep, "kernels", lambda name, work: Slow(real(name, work=1)))
+
+
+def follows(subhistories: Subhistories, state: int, entry: int) -> set[int]:
+    """The states after an operation, by its guard and effect."""
+    a = subhistories.actions
+    if a.calls is not None:
+        after = a.values.successors(state, int(a.argument[entry]))
+        return set(after) if a.effect[entry] == COMPUTED else {state} if after else set()
+    if a.equals[entry] not in (ANY, state):
+        return set()
+    return {state if a.effect[entry] == ANY else int(a.effect[entry])}
+
+
+def crowded(rng: random.Random) -> list[Op]:
+    ops = []
+    for _ in range(rng.randint(3, 8)):
+        f, value, start = rng.choice(("read", "write", "cas")), rng.choice((1, 2)), rng.randint(0, 8)
+        argument = {"read": None, "write": value, "cas": [rng.choice((1, 2)), value]}[f]
+        outcome = rng.choice(("ok", "ok", "ok", "info"))
+        ops.append(Op(f, argument, value if f == "read" else None, outcome, start, start + rng.randint(0, 6)))
+    return ops
+
+
+@pytest.mark.parametrize("model", ["cas-register", "counter", "set", "log", "stack"])
+@pytest.mark.usefixtures("one_step_at_a_time")
+def test_what_was_got_through_has_that_linearization(model: str) -> None:
+    rng, seen = random.Random(4), 0
+    for _ in range(150):
+        ops = crowded(rng) if model == "cas-register" else object_history(model, rng, most=8)
+        subhistories = cells_of_ops(ops, model)
+        for left in exhaustive.decide(subhistories, Asked(rng.randint(1, 12))).undecided.values():
+            seen += 1
+            events, a = sweep.timeline(subhistories)[: left.decided].tolist(), subhistories.actions
+            order = [a.operation.tolist().index(operation) for operation in left.order]
+            assert {e >> 1 for e in events if e & 1} <= set(order) <= {e >> 1 for e in events}
+            assert len(set(order)) == len(order)
+            assert not any(a.end[later] < a.start[first] for k, first in enumerate(order) for later in order[k + 1 :])
+            states = {0}
+            for entry in order:
+                states = {after for state in states for after in follows(subhistories, state, entry)}
+            assert states, (ops, order)
+    assert seen > 50
+
+
+def test_it_is_told() -> None:
+    builder = TraceBuilder()
+    rows: list[tuple[str, str, str, Any]] = [("a", "invoke", "write", 0), ("a", "ok", "write", 0)]
+    rng = random.Random(3)
+    pairs = [[rng.randrange(5), rng.randrange(5)] for _ in range(40)]
+    rows += [(f"c{n}", "invoke", "cas", pair) for n, pair in enumerate(pairs)]
+    rows += [(f"c{n}", "info" if n % 2 else "ok", "cas", pair) for n, pair in enumerate(pairs)]
+    for process, kind, f, value in rows:
+        builder.add({"process": process, "kind": kind, "f": f, "value": text(value)})
+    found = judge(builder.build(), "cas-register", budget_s=0.05)
+    assert found.verdict is Verdict.UNKNOWN
+    assert "earlier events are linearizable" in found.reasons[0] and "0.05 s budget ran out" in found.reasons[0]
+    assert found.facts["undecided"][0]["linearization"][0] == "a:0"

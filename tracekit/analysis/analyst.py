@@ -1,0 +1,177 @@
+"""From files to results. A run that fits in memory is read and checked whole, and any other in parts."""
+
+from __future__ import annotations
+
+import gc
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Self
+
+from tracekit.analysis import whole
+from tracekit.analysis.parts.engines import Progress
+from tracekit.analysis.parts.estimate import analysis_bytes, file_bytes, ran_out_of_memory
+from tracekit.analysis.result import RunResult
+from tracekit.base.immutable import immutable_value
+from tracekit.base.words import size
+from tracekit.errors import TracekitError
+from tracekit.execution import Execution, Options
+from tracekit.inputs.config import Config
+from tracekit.inputs.paths import Files
+from tracekit.inputs.reading import Reader, read_traces
+from tracekit.inputs.runs import Inputs, read_runs
+from tracekit.inputs.settings import Settings
+from tracekit.trace.memory import BASE, MINIMUM, allowed
+from tracekit.trace.trace import Trace
+
+if TYPE_CHECKING:
+    from tracekit.analysis.parts.large_input import LargeInput
+
+HORIZON = 5000
+"""By default, a window can hand on this many recent events to the next, whether they are known to matter or not."""
+MIN_CUT = 50_000
+"""A run with fewer events is not worth cutting, whatever it is estimated to need."""
+
+
+@immutable_value
+class Resources:
+    """What an analysis may use. Each field is the option of that name; None is the default."""
+
+    max_memory: int | None = None
+    engine: str | None = None
+    scratch: str | None = None
+    horizon: int | None = None
+
+    @property
+    def memory(self) -> int:
+        """The bytes that all processes on this machine may take together."""
+        return max(MINIMUM, min(self.max_memory or allowed(), allowed()))
+
+    def validate(self) -> None:
+        """Raises TracekitError TK346 for a value that cannot be used."""
+        if self.max_memory is not None and self.max_memory < MINIMUM:
+            found, want = size(self.max_memory), f"at least {size(MINIMUM)}"
+            raise TracekitError(
+                "TK346", "the memory limit is too low for tracekit to run", at="--max-memory", found=found, want=want
+            )
+        if self.engine not in (None, "local") and not re.fullmatch(r"dask(:\d{1,4}|:\w+://.+)?", self.engine or ""):
+            want = "local, dask, dask:WORKERS or dask:tcp://HOST:PORT"
+            raise TracekitError("TK346", "unknown engine", at="--engine", found=self.engine, want=want)
+        if self.horizon is not None and self.horizon < 0:
+            raise TracekitError("TK346", "the horizon is negative", at="--horizon", want="a number of events")
+
+
+@dataclass
+class Analyst:
+    """Reads and checks runs. Use it in a ``with`` block, at whose end scratch files and workers are gone.
+
+    Attributes
+    ----------
+    progress: is told about the work on large runs.
+    for_report: give each result an execution to draw. For a large run, that is one of its parts.
+    """
+
+    resources: Resources = field(default_factory=Resources)
+    progress: Progress = lambda what, done, total: None
+    for_report: bool = False
+    _stack: ExitStack = field(default_factory=ExitStack)
+
+    def __enter__(self) -> Self:
+        self.resources.validate()
+        return self
+
+    def __exit__(self, *error: Any) -> None:
+        self._stack.__exit__(*error)
+
+    @cached_property
+    def _room(self) -> int:
+        return self.resources.memory - BASE
+
+    @cached_property
+    def _large(self) -> LargeInput:
+        from tracekit.analysis.parts.large_input import large_input  # A small run does not pay for these imports.
+
+        horizon = HORIZON if self.resources.horizon is None else self.resources.horizon
+        given = self.resources
+        place = large_input(
+            given.engine, given.memory, bool(given.max_memory), given.scratch, horizon, self.progress, self.for_report
+        )
+        return self._stack.enter_context(place)
+
+    def read(self, files: Files, config: Config, read: Reader = read_traces, **more: Any) -> Inputs:
+        """Does what `read_runs` does. In place of a large run, it returns a sample that only `check` can use."""
+        is_local = self.resources.engine in (None, "local")
+        estimates = [file_bytes(file, self._room) for file in files.paths.values()]
+        peak = sum(one.loaded for one in estimates) + max((one.extra for one in estimates), default=0)
+        if more.get("loaded") or (is_local and peak <= self._room):
+            with suppress(MemoryError):
+                inputs = read_runs(files, config, read, **more)
+                if more.get("loaded") or not any(error.code == "TK114" for error in inputs.errors.values()):
+                    return inputs
+            inputs = Inputs()  # Let go of what was read.
+            gc.collect()
+        return self._large.read(files, config, read, **more)
+
+    def check_all(
+        self,
+        runs: Mapping[Trace, Sequence[str]],
+        config: Config,
+        command: str,
+        progress: whole.Progress | None,
+        is_stopped: Callable[[], bool] = bool,
+    ) -> Iterator[tuple[Sequence[str], RunResult | TracekitError]]:
+        """Yields the files and the result of each run. An error costs only its own run.
+
+        is_stopped: whether the user has pressed Ctrl-C. The remaining runs are then `unchecked`.
+        """
+        spread = self._large.spread(runs, config) if "_large" in vars(self) else {}
+        for trace, paths in runs.items():
+            settings = config.settings(*paths)
+            try:
+                if is_stopped():
+                    raise KeyboardInterrupt
+                result = spread[trace]() if trace in spread else self.check(trace, settings, settings.options, progress)
+            except TracekitError as error:
+                yield paths, error
+            except KeyboardInterrupt:
+                if len(runs) == 1:
+                    raise
+                yield paths, replace(whole.unchecked(trace), command=command)
+            else:
+                yield paths, replace(result, command=command, rests_on=(*result.rests_on, *config.describe(*paths)))
+
+    def check(self, trace: Trace, settings: Settings, options: Options, progress: whole.Progress | None) -> RunResult:
+        """Checks one of the runs that `read` has returned. Raises like `tracekit.analysis.whole.analyze`."""
+        if "_large" in vars(self) and self._large.stands_for_run(trace):
+            loaded = self._large.read_if_small(trace)
+            if loaded:
+                return self.check(loaded, settings, options, progress)
+            return _quoted(self._large.check(trace, settings, options), trace)
+        if len(trace) < MIN_CUT or analysis_bytes(trace) <= self._room:
+            result = check_whole(Execution(trace, options), settings, progress)
+            if not any(map(ran_out_of_memory, result.required)) or len(trace) < MIN_CUT:
+                return result
+            del result
+            gc.collect()
+        return _quoted(self._large.check_loaded(trace, settings, options), trace)
+
+
+def _quoted(result: RunResult, trace: Trace) -> RunResult:
+    """Adds the original lines to the violations of a run in parts. No part has all that a cause needs."""
+    from tracekit.analysis.causes import quote
+
+    return replace(result, checks=quote(result.checks, trace))
+
+
+def check_whole(execution: Execution, settings: Settings, progress: whole.Progress | None) -> RunResult:
+    """Checks a run as a whole. The result keeps the execution."""
+    result = whole.analyze(
+        execution, check=settings.check, expect=settings.expect, everything=settings.all, progress=progress
+    )
+    if any(check.violations or check.suspected for check in result.checks):
+        from tracekit.analysis.causes import explain
+
+        result = replace(result, checks=explain(result.checks, execution))
+    return replace(result, execution=execution)

@@ -1,0 +1,80 @@
+"""From the symptom to the cause: joins what clients saw with what servers did, and quotes the user's own lines.
+
+This runs after the checks, and only if there is a violation. It never changes a verdict.
+
+    search.py         runs the following steps for a run's violations
+    calls.py          the read that went wrong, and the write that it missed
+    events.py         where the trace shows them at the servers
+    lines.py          the same in the lines of logs that gave no events
+    spans.py          the same in spans
+    story.py          puts these sightings in order, and words the cause
+    disturbances.py   the faults, restarts and elections in between
+    common.py         what many violations share
+    stored.py         a cause as an excerpt keeps it
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from tracekit.analysis.causes.log_files import LogFiles
+from tracekit.analysis.causes.stored import with_stored_cause
+from tracekit.execution import Execution
+from tracekit.results import CheckResult, Violation, WitnessEvent
+from tracekit.trace.trace import Trace
+
+FAMILIES = ("consistency.", "session.")
+"""The checks that judge only what clients saw. The others name the servers' events anyway."""
+
+
+def explain(checks: Sequence[CheckResult], execution: Execution) -> tuple[CheckResult, ...]:
+    """Adds causes and the original log lines to the violations of one run's checks."""
+    if execution.excerpt is not None:
+        checks = with_stored_cause(checks, execution.excerpt)
+    elif any(check.violations and check.check.startswith(FAMILIES) for check in checks):
+        from tracekit.analysis.causes.search import with_causes  # Other violations do not pay for these imports.
+
+        checks = with_causes(checks, [check for check in checks if check.check.startswith(FAMILIES)], execution)
+    return quote(checks, execution.trace)
+
+
+def explained(check: CheckResult, execution: Execution) -> CheckResult:
+    """Does what `explain` does for one check."""
+    return explain([check], execution)[0]
+
+
+def quote(checks: Sequence[CheckResult], trace: Trace) -> tuple[CheckResult, ...]:
+    """Adds the original log line to each event of the checks' violations."""
+    violations = [one for check in checks for one in (*check.violations, *check.suspected)]
+    events = [event for one in violations for event in (*one.events, *(one.cause.events if one.cause else ()))]
+    lines = LogFiles(trace).quote(event.source for event in events if event.source and not event.logged)
+
+    def with_lines(some: Sequence[WitnessEvent]) -> tuple[WitnessEvent, ...]:
+        return tuple(replace(event, logged=event.logged or lines.get(event.source or "")) for event in some)
+
+    def quoted(one: Violation) -> Violation:
+        cause = one.cause and replace(one.cause, events=with_lines(one.cause.events))
+        return replace(one, events=with_lines(one.events), cause=cause)
+
+    return tuple(
+        replace(check, violations=tuple(map(quoted, check.violations)), suspected=tuple(map(quoted, check.suspected)))
+        for check in checks
+    )
+
+
+def with_server_events(execution: Execution, checks: Iterable[CheckResult]) -> Execution:
+    """The run to draw: it also has the lines and spans that causes rest on. Do not run checks on it."""
+    causes = [one.cause for check in checks for one in check.violations if one.cause]
+    events = {(event["process"], event["seq"]): event for cause in causes for event in cause.unmapped}
+    if not events:
+        return execution
+    from tracekit.trace.builder import TraceBuilder
+    from tracekit.trace.join import in_sequence
+
+    builder, trace = TraceBuilder(), execution.trace
+    for place in sorted(events):
+        builder.add(events[place])
+    both = in_sequence(trace, replace(builder.build(), components=0))
+    rows = {name: getattr(both, name) for name in ("processes", "process", "seq", "kind", "columns", "kept")}
+    return Execution(replace(trace, **rows), execution.options)

@@ -1,0 +1,167 @@
+"""Finds in a violation the read that went wrong, and the write that it missed."""
+
+from __future__ import annotations
+
+import json
+import re
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.immutable import immutable
+from tracekit.execution import Execution
+from tracekit.history.operations import Operations, Outcome
+from tracekit.history.sessions import READS
+from tracekit.inputs.mentions import MAX_LENGTH
+from tracekit.results import Violation
+from tracekit.trace.columns import Column, matching
+from tracekit.trace.trace import Trace
+
+MAX_WRITES = 10
+"""How many of a witness's last writes may be the missed one."""
+
+
+@immutable
+class Call:
+    """One operation of a client.
+
+    Attributes
+    ----------
+    value: what it wrote or read. For a cas that is the new value.
+    invoke, completion: rows. If only one of them is recorded, it stands for both.
+    start, end: its times on the `clock_of` the trace, if they are recorded.
+    is_unique: for a write, whether no other call wrote this value to this key.
+    is_alone: for a write, whether no other write to its key overlaps it.
+    """
+
+    f: str
+    key: str | None
+    value: Any
+    invoke: int
+    completion: int
+    start: int | None
+    end: int | None
+    is_unique: bool = False
+    is_alone: bool = False
+
+    @property
+    def text(self) -> str | None:
+        """The value as a log would print it, without quotes."""
+        return None if self.value is None else self.value if isinstance(self.value, str) else json.dumps(self.value)
+
+
+@immutable
+class Miss:
+    """A read that breaks a rule.
+
+    Attributes
+    ----------
+    write: the write of the witness that its result lacks, if there is one.
+    source: the write whose value it returned instead, if that is known.
+    """
+
+    read: Call
+    write: Call | None
+    source: Call | None
+
+
+def clock_of(trace: Trace) -> Column | None:
+    """The best physical time that the trace has."""
+    columns = map(trace.get, ("true_time_ns", "time_ns"))
+    return next((column for column in columns if column is not None and column.dtype == np.int64), None)
+
+
+def time_at(trace: Trace, row: int) -> int | None:
+    """An event's time on the `clock_of` the trace."""
+    clock = clock_of(trace)
+    time = None if clock is None else clock.at(row)
+    return None if time is None else int(time)
+
+
+def miss_of(violation: Violation, execution: Execution) -> Miss | None:
+    """What a violation is about, or None if a read is not what breaks the rule."""
+    history = execution.derive(_History)
+    witness = [history.operation(event.event) for event in violation.events]
+    if not witness or witness[-1] is None or history.operations.outcome[witness[-1]] != Outcome.OK:
+        return None
+    read = history.call(witness[-1])
+    if read.f not in READS:
+        return None
+    key = history.operations.keys[0]
+    earlier = [one for one in reversed(witness[:-1]) if one is not None and key[one] == key[witness[-1]]]
+    writes = [one for one in earlier if history.is_write[one]]
+    writes += [write for one in earlier if (write := history.source(one)) is not None]
+    lacking = [call for call in map(history.call, writes[:MAX_WRITES]) if not _reflects(read, call)]
+    words = re.findall(r"[^\s,.:]+", violation.summary)
+    missed = next((call for call in lacking if call.text in words), lacking[0] if lacking else None)
+    source = history.source(witness[-1])
+    return Miss(read, missed, None if source is None else history.call(source))
+
+
+def _reflects(read: Call, write: Call) -> bool:
+    """Whether a read's result may have a write in it."""
+    if isinstance(read.value, list) and not isinstance(write.value, list):
+        return (write.value in read.value) != (write.f == "remove")
+    if write.f == "append" and isinstance(read.value, str):
+        return str(write.value) in read.value
+    return bool(read.value == write.value)
+
+
+class _History:
+    def __init__(self, execution: Execution) -> None:
+        self.trace: Trace = execution.trace
+        self.operations: Operations = execution.operations
+        f = self.operations.f
+        reads = [] if f is None or f.texts is None else [code for code in map(f.code, READS) if code >= 0]
+        self.is_read: Bool = isin(f.values, reads) if f is not None else np.zeros(len(self.operations), np.bool_)
+        self.is_write = ~self.is_read & (self.operations.outcome != Outcome.FAIL)
+
+    def operation(self, event: str) -> int | None:
+        row = self.trace.find(event)
+        if row is None:
+            return None
+        own = np.flatnonzero((self.operations.invoke == row) | (self.operations.completion == row))
+        return int(own[0]) if len(own) else None
+
+    def source(self, read: int) -> int | None:
+        """The only write of the value that a read returned."""
+        returned = self.operations.returned
+        if not self.is_read[read] or returned is None or returned.at(read) is None:
+            return None
+        writes = self._writes_of(read, _parse(returned.at(read)))
+        return int(writes[0]) if len(writes) == 1 else None
+
+    def _writes_of(self, operation: int, value: Any) -> Int64:
+        """The calls that write a value to the key of an operation, also as the new value of a cas."""
+        key, invoked = self.operations.keys[0], self.operations.invoked
+        if invoked is None:
+            return np.empty(0, np.int64)
+        writes = np.flatnonzero(self.is_write & (key == key[operation]) & invoked.present)
+        if invoked.texts is None:
+            return writes[invoked.values[writes] == value] if isinstance(value, int) else writes[:0]
+        text = re.escape(json.dumps(value, ensure_ascii=False, separators=(",", ":"))[:MAX_LENGTH])
+        return writes[matching(invoked.texts.take(invoked.values[writes]), rf"^{text}$|,{text}\]$")]
+
+    def call(self, number: int) -> Call:
+        all_ = self.operations
+        invoke, completion = int(all_.invoke[number]), int(all_.completion[number])
+        first, last = invoke if invoke >= 0 else completion, completion if completion >= 0 else invoke
+        f, key = (None if column is None else column.at(number) for column in (all_.f, all_.key))
+        values = all_.returned if self.is_read[number] or invoke < 0 else all_.invoked
+        value = _parse(None if values is None else values.at(number))
+        is_unique = is_alone = False
+        if self.is_write[number]:
+            rivals = self.is_write & (all_.keys[0] == all_.keys[0][number])
+            is_alone = int((rivals & (all_.start <= all_.end[number]) & (all_.end >= all_.start[number])).sum()) == 1
+            value = value[1] if f == "cas" and isinstance(value, list) and len(value) == 2 else value
+            is_unique = value is not None and len(self._writes_of(number, value)) <= 1
+        start, end = time_at(self.trace, first), time_at(self.trace, last)
+        return Call(str(f), None if key is None else str(key), value, first, last, start, end, is_unique, is_alone)
+
+
+def _parse(value: Any) -> Any:
+    try:
+        return json.loads(value) if isinstance(value, str) else value
+    except (ValueError, RecursionError):
+        return value

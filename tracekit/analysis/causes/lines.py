@@ -1,0 +1,247 @@
+"""Finds a client's calls in the lines that gave no events, which are often the servers' own logs.
+
+No mapping is needed. A line belongs to a call if it has the call's request id, or its key and value, or the id of a
+message that such a line sends. These lines only explain a violation: no check ever sees them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property
+from pathlib import Path
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.analysis.causes.calls import Call, Miss
+from tracekit.analysis.causes.log_files import LogFiles, as_quoted
+from tracekit.analysis.causes.sightings import Sighting
+from tracekit.base.arrays import Int64, isin
+from tracekit.base.immutable import immutable
+from tracekit.execution import Execution
+from tracekit.formats.authors import name_of_file
+from tracekit.formats.stamps import find_stamps
+from tracekit.inputs import server_line
+from tracekit.inputs.mentions import (
+    KEY_LABELS,
+    MAX_SIGHTINGS,
+    containing,
+    is_searchable,
+    labelled,
+    names_key,
+    names_write,
+    token,
+)
+from tracekit.inputs.server_line import (
+    MESSAGE,
+    PEER,
+    REQUEST,
+    SPEAKER,
+    VALUE,
+    Stage,
+    same_server,
+    servers_of,
+    split_header,
+    stage_of,
+)
+from tracekit.results import WitnessEvent
+
+MILLISECOND, QUARTER_HOUR = 10**6, 900 * 10**9
+MAX_LINE = 4000
+"""Only this many characters of a line are examined."""
+MAX_APART_NS = 4 * QUARTER_HOUR
+"""A line that seems further than this from its call has a clock or a zone of its own."""
+
+
+@immutable
+class _Found:
+    """Some lines of one file. `times` are as written, and 0 where a line has none."""
+
+    path: Path
+    numbers: Int64
+    texts: pa.Array
+    times: Int64
+
+
+class Lines:
+    """The `Evidence` in a run's files about the calls of some misses. It reads each file at most twice."""
+
+    def __init__(self, execution: Execution, files: LogFiles, misses: Sequence[Miss]) -> None:
+        self.execution, self.trace, self.files = execution, execution.trace, files
+        self._servers = servers_of(self.trace)
+        self.paths, self.found = files.with_other_lines(), list[_Found]()
+        calls = [call for miss in misses for call in (miss.read, miss.write, miss.source) if call and self.paths]
+        self.quoted = files.quote(place for call in calls for place in self._places(call))
+        words = {word for call in calls for word in (call.key or call.text, self._request_id(call))}
+        self._search([token(word) for word in words if word and is_searchable(word)])
+        sent = [one for miss in misses if miss.write for one in self._naming(miss.write) if one.stage is Stage.SENT]
+        ids = "|".join(sorted({re.escape(one.message) for one in sent if one.message}))
+        self._search([rf"(?i:{server_line.MESSAGE_LABELS})\W+(?:{ids})(?:\W|$)"] if ids else [])
+
+    def _search(self, patterns: Sequence[str]) -> None:
+        for path in self.paths if patterns else ():
+            numbers, texts = self.files.search(path, "|".join(sorted(patterns)))
+            taken = [found.numbers for found in self.found if found.path == path]
+            new = np.flatnonzero(~isin(numbers, np.concatenate([self.files.lines_of_calls(path), *taken])))
+            texts = pc.utf8_slice_codeunits(texts.take(new), 0, MAX_LINE)
+            self.found += [_Found(path, numbers[new], texts, _times(texts))] if len(new) else []
+
+    def serving(self, read: Call, server: str | None) -> Sighting | None:
+        """The line with the read's request id, or else the only one that serves its key while it is under way."""
+        lines = list(self._with_request_id(read))
+        lines = lines or [one for one in self._during(read) if one.stage is Stage.SERVED]
+        is_certain = self._request_id(read) is not None or len(lines) == 1
+        lines = [one for one in lines if server in (None, one.server) and one.stage is not Stage.SENT]
+        if not is_certain or len({one.server for one in lines}) != 1:
+            return None
+        return lines[-1]
+
+    def of_write(self, write: Call) -> list[Sighting]:
+        """The lines that name the write, and those in which its messages arrive."""
+        lines = self._naming(write)
+        for send in [one for one in lines if one.stage is Stage.SENT and one.message]:
+            arrivals = [
+                one
+                for one in self._with(write, send.message or "")
+                if (one.message, one.server) == (send.message, send.peer) and not _contradicts(one, write)
+            ]
+            lines += arrivals if len({one.stage for one in arrivals}) == len(arrivals) else []  # or ids repeat
+        return list({one.event.source: one for one in lines}.values())
+
+    def shows(self, server: str, write: Call, stage: Stage | None = None) -> bool:
+        """Whether a server has a line in which it receives or applies some write to the same key."""
+        stages = (Stage.RECEIVED, Stage.APPLIED) if stage is None else (stage,)
+        lines = self._with(write, write.key) if write.key else ()
+        return any(one.server == server and one.stage in stages and VALUE.search(one.event.text) for one in lines)
+
+    def skew_ns(self, server: str, call: Call) -> int | None:
+        """The bound that holds between the clients, and at least the millisecond to which logs round."""
+        bound = self.execution.operations.real_time.skew_ns
+        return None if bound is None else max(bound, MILLISECOND)
+
+    # Which lines belong to a call
+
+    def _naming(self, write: Call) -> list[Sighting]:
+        lines, value = list(self._with_request_id(write)), write.text
+        if write.is_unique and value and is_searchable(value):
+            near = self._with(write, value, *filter(None, [write.key]))
+            lines += [one for one in near if names_write(one.event.text, write.key, value)]
+        if not lines and write.is_alone:  # Many servers log only the key. No other write to it was under way.
+            sends = [one for one in self._during(write) if one.stage is Stage.SENT]
+            lines = [one for one in sends if not _contradicts(one, write)]
+        return lines
+
+    def _with_request_id(self, call: Call) -> Iterator[Sighting]:
+        if (request := self._request_id(call)) is not None:
+            is_short = len(request) < 8  # It could be any other number.
+            for one in self._with(call, request):
+                named = REQUEST.search(one.event.text)
+                if (named[1] == request if named else not is_short) and not _contradicts(one, call):
+                    yield one
+
+    def _request_id(self, call: Call) -> str | None:
+        """The id in the call's own line, unless the line of another call has it too."""
+        ids = [named[1] for place in self._places(call) if (named := REQUEST.search(self.quoted.get(place, "")))]
+        return ids[0] if ids and ids[0] not in self._shared_ids else None
+
+    @cached_property
+    def _shared_ids(self) -> set[str]:
+        """The request ids that several calls have, as those of one trace or of one counter for each client do."""
+        ids = {named[1] for line in self.quoted.values() if (named := REQUEST.search(line))}
+        shared, seen, operations = set(), set[str](), self.execution.operations
+        rows = np.where(operations.completion >= 0, operations.completion, operations.invoke)
+        for path in self.files.paths if ids else ():
+            own = self.files.lines_of(path, rows)
+            numbers, texts = self.files.search(path, "|".join(map(token, sorted(ids)))) if len(own) else (own, None)
+            for at in np.flatnonzero(isin(numbers, own))[: 100 * MAX_SIGHTINGS].tolist():
+                if texts is not None and (named := REQUEST.search(texts[at].as_py()[:MAX_LINE])):
+                    shared |= {named[1]} & seen
+                    seen.add(named[1])
+        return shared
+
+    def _during(self, call: Call) -> list[Sighting]:
+        """The lines that name a call's key while the call is under way."""
+        slack, offset = self.skew_ns("", call), self._offset(call)
+        if call.key is None or call.start is None or call.end is None or slack is None:
+            return []
+        lines: list[Sighting] = []
+        for found in self.found:
+            times = found.times + offset
+            rows = np.flatnonzero((found.times != 0) & (times >= call.start - slack) & (times <= call.end + slack))
+            lines += self._sightings(found, rows[containing(found.texts.take(rows), call.key)], call)
+        return [one for one in lines if names_key(one.event.text, call.key)]
+
+    def _with(self, call: Call, *words: str) -> Iterator[Sighting]:
+        for found in self.found:
+            yield from self._sightings(found, containing(found.texts, *words), call)
+
+    def _places(self, call: Call) -> list[str]:
+        return [place for row in (call.completion, call.invoke) if (place := self.trace.source(row))]
+
+    def _offset(self, call: Call) -> int:
+        """What to add to a written time to put it on the clock of a call. A mapping may have added a zone or a date."""
+        own = [self.quoted[place] for place in self._places(call) if place in self.quoted][:1]
+        written = int(_times(pa.array(own))[0]) if own else 0
+        if not written or call.end is None:
+            return 0
+        return (call.end - written + QUARTER_HOUR // 2) // QUARTER_HOUR * QUARTER_HOUR
+
+    # From a line to a sighting
+
+    def _sightings(self, found: _Found, rows: Int64, call: Call) -> Iterator[Sighting]:
+        """Reads some lines. The text of each event is the line's message, for now."""
+        offset, name = self._offset(call) if len(rows) else 0, self.files.name(found.path)
+        for row in rows.tolist():
+            line, number = found.texts[row].as_py(), int(found.numbers[row])
+            header, message = split_header(line)
+            stage = stage_of(message, [*filter(None, (call.key, call.text)), *self._servers])
+            if (server := self._speaker(found.path, header, message, stage)) is None:
+                continue
+            time = int(found.times[row]) + offset
+            is_timed = found.times[row] != 0 and call.end is not None and abs(time - call.end) < MAX_APART_NS
+            lane = server if self.trace.process_code(server) < 0 else f"{server} (log)"
+            event = WitnessEvent(f"{lane}:{number}", message, f"{name}:{number}", as_quoted(line))
+            one = Sighting(server, stage, event, name, number, time if is_timed else None)
+            peer, sent = PEER.search(message), MESSAGE.search(message)
+            yield replace(one, message=sent and sent[1], peer=peer and (same_server(peer[1], self._servers) or peer[1]))
+
+    def _speaker(self, path: Path, header: Sequence[str], message: str, stage: Stage) -> str | None:
+        """Who wrote a line: the server whose file it is in, or that it names as its own, or else its file or logger."""
+        if own := self._owners.get(path):
+            return own
+        labels = [] if stage is Stage.SENT and not PEER.search(message) else SPEAKER.findall(message)
+        named = (same_server(name, self._servers) for name in (*header, *labels, message.partition(" ")[0]))
+        if server := next((name for name in named if name and name not in self._owners.values()), None):
+            return server
+        if path in self._owners:
+            return header[0] if header and len(self._owners) == 1 else name_of_file(path)
+        return next((name for name in (*header, *labels) if self.trace.process_code(name) < 0), None)
+
+    @cached_property
+    def _owners(self) -> dict[Path, str | None]:
+        """The files without calls, each with the known server after which it or its folder is named."""
+        skipped = [path for path in self.paths if not len(self.files.lines_of_calls(path))]
+        names = {path: (name_of_file(path), path.parent.name) for path in skipped}
+        return {
+            path: next(filter(None, (same_server(name, self._servers) for name in names[path])), None)
+            for path in skipped
+        }
+
+
+def _contradicts(line: Sighting, call: Call) -> bool:
+    """Whether a line names another key or another value than a call has."""
+    text = line.event.text
+    if call.key and labelled(KEY_LABELS).search(text) and not names_key(text, call.key):
+        return True
+    return bool(call.text and VALUE.search(text) and not re.search(token(call.text), text))
+
+
+def _times(lines: pa.Array) -> Int64:
+    """The times of some lines as they are written, or 0. A time of day alone gets an arbitrary date."""
+    lines = pc.replace_substring_regex(lines.cast(pa.string()), r"^(\[?)(\d\d:\d\d:\d\d)", r"\12001-01-01 \2")
+    lines = pc.replace_substring_regex(lines, r'^\{.*?"(?:ts|time|timestamp|t|created)": ?(1\d{9,12}\b)', r"\1")
+    stamps = find_stamps(lines)
+    return np.where(stamps.present, stamps.ns, 0)

@@ -1,0 +1,57 @@
+"""Looks for the causes of a run's violations in all the evidence that it has."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from tracekit.analysis.causes.calls import Miss, miss_of
+from tracekit.analysis.causes.common import common_cause
+from tracekit.analysis.causes.events import Events
+from tracekit.analysis.causes.log_files import LogFiles
+from tracekit.analysis.causes.sightings import Evidence
+from tracekit.analysis.causes.story import cause_of
+from tracekit.execution import Execution
+from tracekit.results import CheckResult
+from tracekit.trace.schema import Kind
+from tracekit.vocabulary.span import SPAN_ID
+
+MAX_CAUSES = 30
+"""How many violations of a run get a cause. Each takes a pass over the servers' events."""
+
+
+def with_causes(
+    checks: Sequence[CheckResult], chosen: Sequence[CheckResult], execution: Execution
+) -> list[CheckResult]:
+    """Returns all the checks, with causes for the first violations of the chosen ones."""
+    trace, files = execution.trace, LogFiles(execution.trace)
+    has_servers = "replica.server" in trace or SPAN_ID in trace or trace.is_kind(Kind.INTERNAL, Kind.RECEIVE).any()
+    if not has_servers and not files.with_other_lines():
+        return list(checks)
+    # Each check gets its first violation explained before any gets its second.
+    ranked = [
+        ((number > 0, not check.required, number, check.position), violation)
+        for check in chosen
+        for number, violation in enumerate(check.violations)
+    ]
+    violations = [violation for _, violation in sorted(ranked, key=lambda pair: pair[0])[:MAX_CAUSES]]
+    misses = [(violation, miss) for violation in violations if (miss := miss_of(violation, execution))]
+    evidence = _evidence([miss for _, miss in misses], execution, files) if misses else []
+    causes = {id(violation): cause_of(violation, miss, evidence, execution) for violation, miss in misses}
+    explained = [
+        replace(check, violations=tuple(replace(one, cause=causes.get(id(one), one.cause)) for one in check.violations))
+        for check in checks
+    ]
+    return [replace(check, common_cause=common_cause(check, execution)) for check in explained]
+
+
+def _evidence(misses: Sequence[Miss], execution: Execution, files: LogFiles) -> list[Evidence]:
+    if SPAN_ID in execution.trace:
+        from tracekit.analysis.causes.spans import Spans
+
+        return [Events(execution), Spans(execution)]
+    if files.with_other_lines():
+        from tracekit.analysis.causes.lines import Lines
+
+        return [Events(execution), Lines(execution, files, misses)]
+    return [Events(execution)]

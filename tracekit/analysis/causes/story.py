@@ -1,0 +1,293 @@
+"""Puts the servers' records of a missed write in order with the read, and words the cause.
+
+The order comes from the server's own log if that shows the read too. Otherwise it comes from the clocks, and only if
+the gap is larger than they may differ and nothing contradicts them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from enum import Enum, auto
+from typing import Any
+
+from tracekit.analysis.causes.calls import Call, Miss, time_at
+from tracekit.analysis.causes.disturbances import Disturbances
+from tracekit.analysis.causes.events import Events
+from tracekit.analysis.causes.sightings import Evidence, Sighting
+from tracekit.base.statements import Link, Statement
+from tracekit.base.words import duration, listed, shorten
+from tracekit.execution import Execution
+from tracekit.inputs.server_line import Stage
+from tracekit.results import Cause, Edge, Violation, WitnessEvent
+
+ARRIVAL = {
+    Stage.RECEIVED: "{write} reached it",
+    Stage.APPLIED: "it applied {write}",
+    Stage.SENT: "it forwarded {write}",
+}
+"""What a server's first record of a write shows. Any other record shows only that it is the first."""
+STEP = {Stage.RECEIVED: "receives", Stage.APPLIED: "applies", Stage.SENT: "sends", Stage.SERVED: "returns"}
+
+
+class Order(Enum):
+    """When a server recorded something, relative to the read."""
+
+    BEFORE = auto()
+    AFTER = auto()
+    UNKNOWN = auto()
+
+
+def cause_of(violation: Violation, miss: Miss, evidence: Sequence[Evidence], execution: Execution) -> Cause | None:
+    """What the servers did, or None if the recording does not even show who served the read."""
+    named = execution.trace.fields(miss.read.completion).get("replica.server")
+    server = None if named is None else str(named)
+    served = next(filter(None, (one.serving(miss.read, server) for one in evidence)), None)
+    server = served.server if served else server
+    if server is None:
+        return None
+    story = _Story(violation, miss, execution, server, served)
+    code, summary = story.tell(evidence)
+    return story.cause(code, summary)
+
+
+@dataclass
+class _Story:
+    """The steps that a cause adds to a witness, before and after the read."""
+
+    violation: Violation
+    miss: Miss
+    execution: Execution
+    server: str
+    served: Sighting | None
+    skew_ns: int | None = None
+    before: list[tuple[int | None, WitnessEvent]] = field(default_factory=list)
+    after: list[WitnessEvent] = field(default_factory=list)
+    edges: list[Edge] = field(default_factory=list)
+    unmapped: dict[str, Mapping[str, Any]] = field(default_factory=dict)
+    involved: set[str] = field(default_factory=set)
+
+    def tell(self, evidence: Sequence[Evidence]) -> tuple[str, str]:
+        """Adds the steps, and returns the code and the summary."""
+        write = self.miss.write
+        if write is None:
+            return "server", f"{self.server} served the read."
+        seen = [(one, one.of_write(write)) for one in evidence]
+        source, sightings = max(seen, key=lambda pair: (any(s.server == self.server for s in pair[1]), bool(pair[1])))
+        self.skew_ns = self._skew(source, write, sightings)
+        own = sorted((one for one in sightings if one.server == self.server), key=lambda one: one.position)
+        told = self._arrival(source, own, sightings) if own else self._absence(source, write, sightings)
+        code, summary = told or self._by_participants(write) or ("server", f"{self.server} served the read.")
+        disturbances = self.execution.derive(Disturbances)
+        lines = disturbances.between(write.invoke, self.miss.read.completion, {self.server, *self.involved})
+        lines = [line for line in lines if code != "restart" or not line[1].startswith(f"{self.server} was down")]
+        if deposed := disturbances.deposed(self.server, self.miss.read):
+            lines, summary = [line for line in lines if line[0] != deposed[0]], f"{summary} {deposed[1]}"
+            self._add_row(deposed[0])
+        for row, _ in lines:
+            self._add_row(row)
+        between = f" Between the write and the read, {listed([clause for _, clause in lines])}." if lines else ""
+        return code, summary + between
+
+    @property
+    def write(self) -> str:
+        """``the write of 208``."""
+        assert self.miss.write is not None, "only a missed write is followed"
+        return _name(self.miss.write)
+
+    # What the server had
+
+    def _arrival(self, source: Evidence, own: list[Sighting], everywhere: list[Sighting]) -> tuple[str, str] | None:
+        """The server recorded the write: too late, or in time."""
+        first, applied = own[0], next((one for one in own if one.stage is Stage.APPLIED), None)
+        order = self._order(first)
+        if order is Order.UNKNOWN:
+            return None
+        took = self._add_message(source, first, everywhere)
+        if order is Order.AFTER:
+            self._add(first, is_late=True)
+            return "late-write", f"{self.server} served the read {self._gap(first)}before {self._did(first)}.{took}"
+        if applied and applied is not first and self._order(applied) is Order.AFTER:
+            self._add(first)
+            self._add(applied, is_late=True)
+            when = f"{self._gap(applied)}after it served the read"
+            return "applied-late", f"{self.server} had received {self.write}, but applied it only {when}."
+        assert self.miss.write is not None, "only a missed write is followed"
+        if not applied and first.stage is Stage.RECEIVED and source.shows(self.server, self.miss.write, Stage.APPLIED):
+            self._add(first)
+            return "not-applied", f"{self.server} had received {self.write}, but no record shows that it applied it."
+        had = applied if applied and self._order(applied) is Order.BEFORE else first
+        self._add(had)
+        code, loss = self._loss(source, had)
+        return code, f"{self.server} served the read {self._gap(had)}after {self._did(had)}.{loss}"
+
+    def _loss(self, source: Evidence, had: Sighting) -> tuple[str, str]:
+        """What may have taken a write away again before the read."""
+        trace, served, older = self.execution.trace, self.served, self.miss.source
+        if had.row is not None and served and served.row is not None:
+            row = self.execution.derive(Disturbances).restart_between(had.row, served.row)
+            if row is not None:
+                self._add_row(row)
+                what = "lost its state" if trace.named("replica.reset")[row] else "restarted"
+                return "restart", f" In between, it {what}."
+        for one in source.of_write(older) if older else ():
+            is_later = (one.server, one.log, one.stage) == (had.server, had.log, Stage.APPLIED)
+            if older and is_later and one.position > had.position and self._order(one) is Order.BEFORE:
+                self._add(one, older)
+                return "overwritten", f" In between, it applied {_name(older)}, which the read returned."
+        return "had-write", ""
+
+    def _absence(self, source: Evidence, write: Call, everywhere: list[Sighting]) -> tuple[str, str] | None:
+        """Other servers recorded the write, and this one did not, although it records such writes."""
+        sends = [one for one in everywhere if one.stage is Stage.SENT and one.peer == self.server]
+        holders = [one for one in everywhere if one.stage in (Stage.RECEIVED, Stage.APPLIED)]
+        if not (sends or holders) or not source.shows(self.server, write):
+            return None
+        summary = f"{self.server} served the read, but has no record of {self.write}."
+        if sends:
+            self._add(sends[0])
+            message = f" in message {sends[0].message}" if sends[0].message else ""
+            return "missing-write", f"{summary} It was sent there by {sends[0].server}{message}."
+        self._add(min(holders, key=lambda one: (one.stage is not Stage.APPLIED, one.time or 0)))
+        names = sorted({one.server for one in holders})
+        self.involved.update(names)
+        return "missing-write", f"{summary} It reached {listed(names[:4] + ['others'] * (len(names) > 4))}."
+
+    def _by_participants(self, write: Call) -> tuple[str, str] | None:
+        """No event names the write, but messages show that the two calls had no server in common."""
+        events = Events(self.execution)
+        writers, readers = events.participants(write), events.participants(self.miss.read)
+        if not writers or not readers or set(writers) & set(readers):
+            return None
+        self.involved.update(writers)
+        others = [name for name in readers if name != self.server]
+        heard = f"after hearing only from {listed(others)}" if others else "without hearing from another server"
+        return (
+            "no-overlap",
+            f"{self.server} served the read {heard}. Only {listed(writers)} had taken part in the write.",
+        )
+
+    def _did(self, one: Sighting) -> str:
+        return ARRIVAL.get(one.stage, "it first recorded {write}").replace("{write}", self.write)
+
+    # Order and time
+
+    def _skew(self, source: Evidence, write: Call, sightings: list[Sighting]) -> int | None:
+        """How far the server's clock may be from the reader's. None if the records contradict that bound."""
+        read, older = self.miss.read, self.miss.source
+        bound = source.skew_ns(self.server, read) if any(one.server == self.server for one in sightings) else None
+        if bound is None or read.start is None or read.end is None:
+            return None
+        times = [one.time for one in sightings if one.server == self.server and one.time is not None]
+        is_behind = write.start is not None and min(times, default=write.start) < write.start - bound
+        returned = [one.time for one in (source.of_write(older) if older else ()) if one.server == self.server]
+        is_ahead = min(filter(None, returned), default=read.end) > read.end + bound
+        return None if is_behind or is_ahead else bound
+
+    def _order(self, one: Sighting) -> Order:
+        if self.served and self.served.log == one.log:
+            return Order.BEFORE if one.position <= self.served.position else Order.AFTER
+        read = self.miss.read
+        if self.skew_ns is None or one.time is None or read.start is None or read.end is None:
+            return Order.UNKNOWN
+        if one.time > read.end + self.skew_ns:
+            return Order.AFTER
+        return Order.BEFORE if one.time < read.start - self.skew_ns else Order.UNKNOWN
+
+    def _gap(self, one: Sighting) -> str:
+        """``14 ms ``: the time between a record and the read, or nothing if it is unknown or zero."""
+        is_own = self.served is not None and self.served.log == one.log
+        is_after = self._order(one) is Order.AFTER
+        read = self.served.time if self.served and is_own else self.miss.read.end if is_after else self.miss.read.start
+        gap = 0 if read is None or one.time is None else (one.time - read) * (1 if is_after else -1)
+        return f"{duration(gap)} " if gap > 0 else ""
+
+    # Steps
+
+    def _add(self, one: Sighting, call: Call | None = None, *, is_late: bool = False) -> None:
+        what = _name(call) if call else self.write
+        text = f"{STEP.get(one.stage, 'records')} {what}" + (f" to {one.peer}" if one.stage is Stage.SENT else "")
+        self._add_step(one, f"{text}, {self._gap(one)}after the read" if is_late else text, is_late=is_late)
+
+    def _add_row(self, row: int) -> None:
+        self.before.append((time_at(self.execution.trace, row), self.execution.witness([row])[0]))
+
+    def _add_step(self, one: Sighting, text: str, *, is_late: bool = False) -> None:
+        event = replace(one.event, text=text)
+        if is_late:
+            self.after.append(event)
+        else:
+            self.before.append((one.time, event))
+        self.involved.add(one.server)
+        if one.row is None:
+            self.unmapped[event.event] = {**one.as_event(text), **self.unmapped.get(event.event, {})}
+
+    def _add_message(self, source: Evidence, arrival: Sighting, everywhere: list[Sighting]) -> str:
+        """Adds the send that brought the write to the server. Returns a sentence about how long it took, or nothing."""
+        sends = [one for one in everywhere if one.stage is Stage.SENT and one.peer == self.server]
+        sends = [one for one in sends if one.message == arrival.message or None in (one.message, arrival.message)]
+        send = sends[0] if len(sends) == 1 else source.carrier(arrival) if isinstance(source, Events) else None
+        if send is None or send.server == self.server:
+            return ""
+        is_after_read = self._is_sent_after_read(send)
+        text = f"sends {self.write} to {self.server}" if send in sends else send.event.text
+        self._add_step(send, text, is_late=is_after_read)
+        if send.row is not None and arrival.row is not None:
+            self.edges.append(self.execution.edge(send.row, arrival.row))
+        else:
+            reason = Statement(Link.MESSAGE, f"message {send.message}" if send.message else "a message")
+            self.edges.append(
+                Edge(send.event.event, arrival.event.event, reason, (send.event.event, arrival.event.event))
+            )
+            for one, kind, peer in ((send, "send", arrival), (arrival, "receive", send)):
+                name = one.event.event
+                ends = {"kind": kind, "message": send.event.event, "peer": peer.event.event.rpartition(":")[0]}
+                self.unmapped[name] = {**self.unmapped.get(name, {}), **ends}
+        if is_after_read:
+            return f" {send.server} did not send it until after the read."
+        took = None if self.skew_ns is None or send.time is None or arrival.time is None else arrival.time - send.time
+        return f" The message from {send.server} took {duration(took)}." if took and took > 0 else ""
+
+    def _is_sent_after_read(self, send: Sighting) -> bool:
+        end = self.miss.read.end
+        return None not in (self.skew_ns, send.time, end) and (send.time or 0) > (end or 0) + (self.skew_ns or 0)
+
+    def cause(self, code: str, summary: str) -> Cause:
+        """Puts the steps among those of the witness: by time if there is one, and else just before the read."""
+        trace, (*witness, culprit) = self.execution.trace, self.violation.events
+        write = self.miss.write
+        is_write = [write is not None and trace.find(e.event) in (write.invoke, write.completion) for e in witness]
+        times = [
+            write.start if write and own else _time_of(self.execution, e)
+            for e, own in zip(witness, is_write, strict=True)
+        ]
+        steps = list(zip(times, witness, strict=True))
+        for time, event in self.before:
+            is_timed = time is not None and all(other is not None for other, _ in steps)
+            later = [at for at, (other, _) in enumerate(steps) if is_timed and (other or 0) > (time or 0)]
+            earliest = 0 if event.event.startswith("nemesis:") or not any(is_write) else self._after_write(steps)
+            steps.insert(max(later[0] if later else len(steps), earliest), (time, event))
+        events = [event for _, event in steps]
+        if self.served and self.served.event.event != culprit.event:
+            self._add_step(self.served, "serves the read")
+            events.append(self.before[-1][1])
+            if self.served.row is not None and self.execution.carrier(self.served.row, self.miss.read.completion):
+                self.edges.append(self.execution.edge(self.served.row, self.miss.read.completion))
+        unique = {event.event: event for event in (*events, culprit, *self.after)}
+        edges = (*self.violation.edges, *self.edges)
+        return Cause(code, summary, self.server, tuple(unique.values()), edges, tuple(self.unmapped.values()))
+
+    def _after_write(self, steps: Sequence[tuple[int | None, WitnessEvent]]) -> int:
+        assert self.miss.write is not None, "only a missed write is followed"
+        names = {self.execution.trace.event(row) for row in (self.miss.write.invoke, self.miss.write.completion)}
+        return 1 + next(at for at, (_, event) in enumerate(steps) if event.event in names)
+
+
+def _time_of(execution: Execution, event: WitnessEvent) -> int | None:
+    row = execution.trace.find(event.event)
+    return None if row is None else time_at(execution.trace, row)
+
+
+def _name(write: Call) -> str:
+    noun = "write" if write.f in ("write", "put", "set", "cas") else write.f
+    return f"the {noun}" + (f" of {shorten(write.text, 30)}" if write.text else "")

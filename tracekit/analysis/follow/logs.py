@@ -1,0 +1,178 @@
+"""What is known of each growing log, and the run that they make together."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from tracekit.analysis.follow.inputs import Arrival
+from tracekit.analysis.parts.census import Piece, sample_of_log
+from tracekit.analysis.parts.rows import stack
+from tracekit.analysis.parts.sample import sample_of
+from tracekit.base.statements import facts_of
+from tracekit.inputs.config import Config
+from tracekit.inputs.runs import as_run, join_aligned
+from tracekit.trace.repetitions import without_repetitions
+from tracekit.trace.run import SAMPLED
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import SetAside, SetAsides, Trace
+
+SPREAD = 256
+"""How many evenly spread rows a log's sample has."""
+LOST_LINES = "lines may have been lost"
+
+
+@dataclass
+class Log:
+    """One log of the run.
+
+    Attributes
+    ----------
+    name: as the user gave it.
+    position, has_more, has_ended, logs_calls_at_end: as in its latest `Arrival`.
+    events: how many it has had.
+    pieces: the rows that have not been handed to the windows.
+    summary: has the log's sample with its latest metadata, and its clients' overlap so far.
+    repeats: the guess that no line was shipped twice, if two pieces have given cause for one.
+    lost: why lines may have been lost.
+    maybe_lost: the same, until the next row shows by its `seq` that none was.
+    is_left_behind: whether windows no longer wait for it.
+    is_reread: whether its rows are still replaced by later readings, so that no window can have them.
+    is_frozen: whether they were, and later readings are now ignored.
+    """
+
+    name: str
+    position: Mapping[str, Any] | None = None
+    has_more: bool = True
+    has_ended: bool = False
+    logs_calls_at_end: bool = False
+    events: int = 0
+    pieces: list[Trace] = field(default_factory=list)
+    summary: Piece | None = None
+    repeats: tuple[str, ...] = ()
+    lost: str = ""
+    maybe_lost: str = ""
+    is_left_behind: bool = False
+    is_reread: bool = False
+    is_frozen: bool = False
+
+    @property
+    def sample(self) -> Trace:
+        """An example of everything that it records. It must have a summary."""
+        assert self.summary is not None
+        return self.summary.sample
+
+    @property
+    def waiting(self) -> int:
+        """How many rows have not been handed to the windows."""
+        return sum(map(len, self.pieces))
+
+    @property
+    def has_calls(self) -> bool:
+        """Whether it has recorded a client's operation."""
+        return self.summary is not None and bool(self.sample.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO).any())
+
+    @property
+    def is_of_server(self) -> bool:
+        """Whether it is reread and has no calls. Such a log may have a line about elections once in a month."""
+        return self.is_reread and not self.has_calls
+
+    def add(self, arrival: Arrival) -> None:
+        """Takes what has been read."""
+        self.position = arrival.position or self.position
+        self.has_more, self.has_ended = arrival.has_more, arrival.has_ended
+        self.logs_calls_at_end = arrival.logs_calls_at_end
+        if arrival.is_reread:
+            self._replace_rows(arrival)
+        elif arrival.rows is not None and arrival.summary is not None:
+            self._add_rows(arrival.rows, arrival.summary)
+        self.maybe_lost = self.maybe_lost or arrival.lost
+
+    def _replace_rows(self, arrival: Arrival) -> None:
+        self.lost = self.lost or arrival.lost
+        if arrival.rows is not None and not self.is_frozen:
+            self.is_reread, self.summary = True, arrival.summary
+            self.events, self.pieces = len(arrival.rows), [arrival.rows]
+        self.logs_calls_at_end = self.has_calls
+
+    def _add_rows(self, rows: Trace, piece: Piece) -> None:
+        if len(rows):
+            self.lost = self.lost or ("" if not self.maybe_lost or self._goes_on_with(rows) else self.maybe_lost)
+            self.maybe_lost, self.is_left_behind = "", False
+        self.events += len(rows)
+        self.pieces.append(rows)
+        if self.summary is not None:
+            sample, overlap = sample_of_log([self.summary, piece])
+            self.repeats = self.repeats or sample.inferred[len(piece.sample.inferred) :]
+            sample = replace(sample_of(sample, SPREAD), inferred=piece.sample.inferred)
+            piece = replace(piece, sample=sample, census=replace(piece.census, overlap=overlap))
+        self.summary = piece
+
+    def _goes_on_with(self, rows: Trace) -> bool:
+        """Whether the log has one process, whose recorded `seq` continues in these rows."""
+        if not self.events or not rows.numbered:
+            return False
+        names = {trace.processes[code] for trace in (self.sample, rows) for code in set(trace.process.tolist())}
+        return len(names) == 1 and int(rows.seq[0]) == int(self.sample.seq.max()) + 1
+
+    def rows(self) -> Trace:
+        """The rows that have not been handed to the windows. It must have a summary."""
+        self.pieces = [stack(self.pieces)]
+        return self.pieces[0]
+
+
+def with_servers_joined(logs: Sequence[Log]) -> list[Log]:
+    """Puts one log in the place of the servers' logs that are reread. Joining may change their names and times."""
+    servers = [log for log in logs if log.is_of_server]
+    if len(servers) < 2:
+        return list(logs)
+    rows = join_aligned([log.rows() for log in servers])
+    joined = replace(
+        servers[0], events=len(rows), pieces=[rows], summary=Piece.of(rows),
+        has_more=any(log.has_more for log in servers), has_ended=all(log.has_ended for log in servers),
+        lost=next((log.lost for log in servers if log.lost), ""),
+    )  # fmt: skip
+    return [joined, *(log for log in logs if not log.is_of_server)]
+
+
+def freeze(logs: Sequence[Log]) -> None:
+    """Keeps the rows of the logs that are reread as they are, so that windows can have them."""
+    joined = {log.name: log for log in with_servers_joined(logs)}
+    for log in filter(lambda log: log.is_reread, logs):
+        own = joined.get(log.name, Log(log.name))
+        log.events, log.pieces, log.summary = own.events, own.pieces, own.summary
+        log.lost = log.lost or f"{log.name} can only be read as a whole, which no longer fits in --max-memory"
+        log.is_reread, log.is_frozen = False, True
+
+
+def sample_of_run(logs: Sequence[Log], config: Config) -> Trace:
+    """Joins the samples of the logs that have a summary. Raises TracekitError like `join`."""
+    samples = {
+        log.name: replace(log.sample, inferred=(*log.sample.inferred, *log.repeats)) for log in logs if log.summary
+    }
+    return _join(samples, logs, config)
+
+
+def whole_run(logs: Sequence[Log], config: Config) -> Trace:
+    """Joins logs of which no row has been handed to the windows, as if they had been read at once."""
+
+    def read_at_once(rows: Trace) -> Trace:
+        inferred = tuple(phrase for phrase in rows.inferred if facts_of(phrase).get("about") != "repeats")
+        return without_repetitions(replace(rows, inferred=inferred))
+
+    return _join({log.name: read_at_once(log.rows()) for log in logs if log.summary}, logs, config)
+
+
+def _join(traces: Mapping[str, Trace], logs: Sequence[Log], config: Config) -> Trace:
+    run = as_run({log.declaring(config.settings(name).complete, None): (name,) for name, log in traces.items()}, config)
+    for log in logs:
+        if log.lost:
+            entry = SetAside(log.name, LOST_LINES, log.lost)
+            run = replace(with_unknown_calls(run, log.lost), set_aside=SetAsides.of([entry]) + run.set_aside)
+    return run
+
+
+def with_unknown_calls(trace: Trace, why: str) -> Trace:
+    """Declares that operations which the trace lacks may have taken effect at any time."""
+    return replace(trace, run=replace(trace.run, other={SAMPLED: why, **trace.run.other}))

@@ -1,0 +1,64 @@
+"""Decides once for a large run whether its messages refute that all processes share a clock.
+
+A part without the messages cannot tell (`tracekit.order.real_time`). If no message arrives before it was sent, no chain
+of messages does either, as long as each process's own clock goes forward.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from tracekit.analysis.parts.cut import ByColumn, Labels, labels_of
+from tracekit.analysis.parts.dealing import load_part
+from tracekit.analysis.parts.judging import Job
+from tracekit.analysis.parts.schedule import Schedule
+from tracekit.analysis.parts.scratch import Block
+from tracekit.execution import Execution
+from tracekit.order.matching import Messages
+from tracekit.order.real_time import Basis, compare_clocks
+from tracekit.trace.columns import Column
+from tracekit.trace.schema import Kind
+
+BY_MESSAGE = ByColumn(
+    "by message, to compare clocks",
+    (),
+    rows=lambda piece: piece.is_kind(Kind.SEND, Kind.RECEIVE),
+    columns=lambda sample: ("message", "time_ns"),
+    label=lambda piece, final: Labels(labels_of(piece, "message")),
+)
+
+
+def clocks_may_differ(schedule: Schedule, sample: Execution) -> bool:
+    """Whether checks must not assume one clock. That takes a pass over the messages, unless something is declared."""
+    trace = sample.trace
+    is_used = "time_ns" in trace and not {"index", "true_time_ns"} & trace.columns.keys()
+    if not is_used or not ("vclock" in trace or trace.is_kind(Kind.RECEIVE).any()):
+        return False
+    processes = np.arange(len(trace.processes))
+    clocks = compare_clocks(trace, processes, sample.options.skew_ns, lambda: sample.happens_before)
+    if clocks.basis is Basis.DECLARED or sample.options.skew_ns or len(processes) < 2:
+        return False
+    if "message" not in trace:  # Only all events together show which ones vector clocks or channels link.
+        return "vclock" in trace or bool(trace.run.channels)
+    deal, parts = schedule.deal(BY_MESSAGE)
+    tasks = [(blocks, schedule.job) for blocks in parts]
+    early = any(list(schedule.place.tasks("comparing clocks", _arrives_early_in, tasks)))
+    schedule.place.scratch.remove(deal.blocks)
+    return early
+
+
+def _arrives_early_in(blocks: Sequence[Block], job: Job) -> bool:
+    """A task: examines a part of `BY_MESSAGE`."""
+    execution = Execution(load_part(blocks, BY_MESSAGE, job))
+    time = execution.trace.get("time_ns")
+    assert time is not None, "the cut has this column"
+    return arrives_early(execution.messages, time)
+
+
+def arrives_early(messages: Messages, time: Column) -> bool:
+    """Whether a message was received before it was sent, or lacks a time."""
+    receives = np.flatnonzero(messages.send_of >= 0)
+    sends = messages.send_of[receives]
+    return bool((~time.has(sends) | ~time.has(receives) | (time.values[receives] < time.values[sends])).any())

@@ -1,0 +1,39 @@
+"""Cuts for the rules of atomic commitment. Transactions share only the failures."""
+
+from __future__ import annotations
+
+from tracekit.analysis.parts.cut import ByColumn, Cut
+from tracekit.analysis.parts.cuts.choosing import by, columns, having, keeps_order, of_domain, stops
+from tracekit.base.arrays import Bool
+from tracekit.checks.rules.fields import is_recorded
+from tracekit.execution import Execution
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+FIELDS = columns("commit.*")
+
+
+def _fits(sample: Execution) -> bool:
+    """A failure goes to every part, so it must not record what a transaction did."""
+    trace = sample.trace
+    is_mixed = (_shared(trace) & having(trace, "commit.txn") & ~trace.is_kind(Kind.FAULT)).any()
+    return is_recorded(sample, "commit.txn") and keeps_order(trace) and not is_mixed
+
+
+def _rows(piece: Trace) -> Bool:
+    """A lost message without a name may be about any transaction."""
+    return of_domain("commit")(piece) | (piece.is_kind(Kind.SEND, Kind.RECEIVE) & ~having(piece, "name"))
+
+
+def _shared(piece: Trace) -> Bool:
+    failures = stops(piece) | piece.is_kind(Kind.FAULT) | piece.named("commit.crash", "commit.restart")
+    return failures | ~having(piece, "commit.txn")
+
+
+CUTS = (
+    ByColumn(
+        "by transaction", ("atomic-commit.*",), _rows, FIELDS, _fits, needs_all_sends=True,
+        label=by("commit.txn", _shared),
+    ),
+    Cut("in one part, using only transactions and messages", ("atomic-commit.*",), columns=FIELDS),
+)  # fmt: skip

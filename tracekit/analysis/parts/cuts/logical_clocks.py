@@ -1,0 +1,88 @@
+"""Cuts for the checks of logical clocks. A timestamp is compared only with its process's previous one and its send's.
+
+The gaps between kept rows stay open, because they tell the checks that clocks may have advanced there. Each window
+infers which events tick. If the windows disagree, the result is unknown.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.analysis.parts.cut import Carry, Cut, InTime, Window, last_of_each
+from tracekit.analysis.parts.cuts.choosing import columns, has_ids, stops
+from tracekit.analysis.parts.cuts.messages import beyond, in_flight, mask, with_messages, without_send
+from tracekit.base.arrays import Bool
+from tracekit.base.statements import Assumed
+from tracekit.checks.clock.hybrid import COARSE, COLUMNS, HybridClocks
+from tracekit.checks.clock.lamport import LamportClocks
+from tracekit.checks.clock.logical import BY_CONVENTION, LogicalClocks
+from tracekit.checks.clock.timed import zeros_between
+from tracekit.checks.clock.vector import VectorClocks
+
+CHECKS = {"clock.lamport": LamportClocks, "clock.vector": VectorClocks, "clock.hybrid": HybridClocks}
+FIELDS = {LamportClocks: ("lamport",), VectorClocks: ("vclock",), HybridClocks: COLUMNS}
+
+
+def _carry(window: Window) -> Carry:
+    execution, trace, behind = window.execution, window.execution.trace, {"*": without_send(window)}
+    keep = window.recent | in_flight(window) | last_of_each(stops(trace), trace.process)
+    keep |= _last(window, np.ones(len(trace), np.bool_)) | mask(window, execution.messages.sends[-1:])
+    for name, view in CHECKS.items():
+        if any(map(execution.unusable, FIELDS[view])):
+            continue
+        clocks, doubtful = execution.derive(view), np.zeros(len(trace), np.bool_)
+        keep |= _last(window, clocks.timed.present)
+        if clocks.zero.any():
+            keep |= _last(window, clocks.timed.present & ~clocks.zero)
+            doubtful |= _near_unclear_zeros(clocks)
+        if isinstance(clocks, VectorClocks):  # These are compared with the events that they know of.
+            doubtful |= clocks.learned & clocks.timed.present
+        if isinstance(clocks, HybridClocks):
+            exact = clocks.readable & (clocks.physical == clocks.reading) & (clocks.reading % COARSE != 0)
+            keep |= mask(window, np.flatnonzero(exact)[-1:])
+            doubtful |= _excused_readings(clocks) & exact.any()
+        behind[name] = beyond(window, doubtful)
+    return Carry(with_messages(window, keep), behind=behind)
+
+
+def _last(window: Window, chosen: Bool) -> Bool:
+    """Each process's last chosen row in program order."""
+    trace, program = window.execution.trace, window.execution.program_order
+    rows = np.flatnonzero(chosen) if program.in_file_order else program.rows[chosen[program.rows]]
+    last = np.full(len(trace.processes), -1)
+    last[trace.process[rows]] = rows  # Of several assignments to a cell, the last one stays.
+    return mask(window, last[last >= 0])
+
+
+def _near_unclear_zeros(clocks: LogicalClocks) -> Bool:
+    """The rows whose verdict depends on whether a zero means "no timestamp". Only the whole run shows that.
+
+    A clock may start at zero. One that starts again from zero went back, whatever the zero means.
+    """
+    trace, timed, send_of = clocks.trace, clocks.timed, clocks.messages.send_of
+    starts = timed.present & (timed.before < 0) & (send_of < 0)
+    unclear = clocks.zero & ~starts
+    if not timed.absent:
+        zeros, left, right = zeros_between(timed, clocks.zero & timed.present, trace.process)
+        unclear[zeros[clocks.clock[right] < clocks.clock[left]]] = False
+    unclear = np.append(unclear, False)
+    near: Bool = unclear[:-1] | unclear[timed.before] | unclear[send_of]
+    return near
+
+
+def _excused_readings(clocks: HybridClocks) -> Bool:
+    """The rows whose l is not judged by their reading here, although the whole run may show that it must be."""
+    expected = np.maximum(clocks.reading, clocks.physical[clocks.cause])
+    excused: Bool = clocks.bound & clocks.readable & ~clocks.by_reading & (clocks.physical != expected)
+    return excused
+
+
+STAMPS = columns("lamport", "vclock", "hlc.*")
+
+CUTS = (
+    InTime(
+        "by time, with the last timestamps", tuple(CHECKS), columns=STAMPS, fits=lambda sample: has_ids(sample.trace),
+        closes_gaps=False, agree=(Assumed.CONVENTION,), contingent=BY_CONVENTION, carry=_carry, forgets_messages=True,
+    ),
+    Cut("in one part, using only timestamps and messages", tuple(CHECKS), columns=STAMPS, closes_gaps=False),
+)  # fmt: skip

@@ -1,0 +1,35 @@
+"""Cuts for the rules of partitions, which are independent of each other."""
+
+from __future__ import annotations
+
+from tracekit.analysis.parts.cut import ByColumn, Cut
+from tracekit.analysis.parts.cuts.choosing import by, columns, evenly_timed, having, keeps_order, of_domain, stops
+from tracekit.base.arrays import Bool
+from tracekit.execution import Execution
+from tracekit.trace.trace import Trace
+
+FIELDS = columns("partition.*")
+RECORDS = ("partition.append", "partition.deliver")
+
+
+def _shared(piece: Trace) -> Bool:
+    """An event that lacks its partition or offset may be about any."""
+    offsets = piece.get("partition.offset")
+    has_offset = having(piece, "partition.offset") & (offsets is not None and offsets.texts is None)
+    has_offset &= offsets is None or offsets.values >= 0
+    nameless = piece.named(*RECORDS, "partition.assign", "partition.revoke") & ~having(piece, "partition.name")
+    return stops(piece) | piece.named("partition.miss") | nameless | (piece.named(*RECORDS) & ~has_offset)
+
+
+def _fits(sample: Execution) -> bool:
+    named = having(sample.trace, "partition.name")
+    return bool(named.any()) and keeps_order(sample.trace) and evenly_timed(sample, named)
+
+
+CUTS = (
+    ByColumn(
+        "by partition", ("partition.*",), of_domain("partition"), FIELDS, _fits, needs_all_sends=True,
+        label=by("partition.name", _shared),
+    ),
+    Cut("in one part, using only partitions and messages", ("partition.*",), columns=FIELDS),
+)  # fmt: skip

@@ -1,0 +1,109 @@
+"""Hands on the sends that may still arrive, and the messages by which processes have heard of what is kept."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.analysis.parts.cut import first_of_each, last_of_each
+from tracekit.analysis.parts.cuts.raft.handover import ALL_LOGS, DECISIONS, OWN_LOG, Handover, rank_from_top
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, unique
+from tracekit.checks.raft.state import MESSAGES, ServerStates
+from tracekit.trace.schema import Kind
+
+LAST_SENDS, LAST_OF_RAFT = 8, 48
+"""How many sends of each channel are kept in case they arrive twice. The channels between servers are the busy ones."""
+OVERTAKEN = 16
+"""How many undelivered sends of each channel are kept although a later one has arrived."""
+WAITING = 1000
+"""How many other undelivered sends are kept for each receiver. It may be slow, or else it is down."""
+
+
+def hand_on_messages(handover: Handover) -> None:
+    """Chooses the messages. Call it when the events about elections and logs are chosen."""
+    raft = handover.raft
+    send_of, positions = handover.send_of, handover.positions
+    # The checks trust the absence of an event only where others of its sort are recorded.
+    name = raft.texts("name")
+    name = np.where(raft.named(*(known for known in raft.trace.names if known.startswith("raft."))), name, -1)
+    handover.keep(last_of_each(np.ones(len(name), np.bool_), raft.process, raft.trace.kind[raft.rows], name))
+    handover.keep(last_of_each(raft.named(*MESSAGES) & raft.kind(Kind.SEND), raft.process, raft.peer, name))
+    if raft.execution.messages.identified and not handover.window.final:
+        _keep_in_flight(handover, send_of)
+        _keep_news(handover, positions)
+    _hand_on_unmatched(handover, send_of, name, positions)
+    _doubt_recorder_order(handover)
+
+
+def _keep_in_flight(handover: Handover, send_of: Int64) -> None:
+    raft = handover.raft
+    is_send, delivered = raft.kind(Kind.SEND), np.zeros(len(send_of) + 1, np.bool_)
+    delivered[send_of] = True
+    sends = np.flatnonzero(is_send)
+    channels, channel = factorize(combine_codes(raft.process[sends], raft.peer[sends]))
+    newest = np.full(len(channels), -1)
+    newest[channel[delivered[sends]]] = sends[delivered[sends]]  # Of several assignments to a cell, the last one stays.
+    most = np.where(raft.named(*MESSAGES)[sends], LAST_OF_RAFT, LAST_SENDS)
+    handover.keep(sends[(rank_from_top(sends, channel) < most) | handover.window.recent[raft.rows[sends]]])
+    lost, channel = sends[~delivered[sends]], channel[~delivered[sends]]
+    is_overtaken = lost < newest[channel]
+    overtaken, waiting = lost[is_overtaken], lost[~is_overtaken]
+    handover.keep(overtaken[rank_from_top(overtaken, channel[is_overtaken]) < OVERTAKEN])
+    handover.keep(waiting[rank_from_top(raft.rows[waiting], raft.peer[waiting]) < WAITING])
+    # Without its receive, a send would pass for undelivered in the next window, and crowd out those that are.
+    handover.keep(last_of_each((send_of >= 0) & handover.kept[send_of], send_of))
+    handover.keep(last_of_each(send_of >= 0, raft.process, raft.peer))
+
+
+def _keep_news(handover: Handover, positions: Int64) -> None:
+    """Keeps the receives at which a process first hears of an event of `known_by`. With their sends they are a path."""
+    raft, order = handover.raft, handover.raft.execution.happens_before
+    starts, receives = raft.execution.program_order.starts, positions[order.receives]
+    begins = np.diff(raft.process[receives], prepend=-1) != 0
+    for process in unique(raft.process[handover.known_by]).tolist():
+        counts = np.append(0, np.cumsum(handover.known_by[starts[process] : starts[process + 1]]))
+        heard = counts[order.vectors[:, process]]
+        is_news = np.where(begins, heard, np.diff(heard, prepend=0)) > 0
+        handover.keep(receives[is_news & (raft.process[receives] != process)])
+
+
+def _hand_on_unmatched(handover: Handover, send_of: Int64, name: Int64, positions: Int64) -> None:
+    """A receive without a certain send makes the checks distrust the run, so one of each sort is kept for good."""
+    raft, messages = handover.raft, handover.raft.execution.messages
+    handover.keep(last_of_each(raft.kind(Kind.RECEIVE) & (send_of < 0), raft.process, raft.peer, name))
+    for receive in (*messages.uncertain[:1], *messages.ambiguous[:1]):
+        same = (messages.identity[raft.rows] == messages.identity[receive]) & raft.kind(Kind.SEND)
+        handover.keep(
+            positions[[receive]],
+            first_of_each(same, raft.process, raft.peer),
+            last_of_each(same, raft.process, raft.peer),
+        )
+    if not handover.is_cut:
+        return
+    # The send may be in another window. A client that records no sends is no such case.
+    orphans = positions[messages.orphans]
+    sends = raft.shows_in_run(lambda view: view.kind(Kind.SEND))
+    orphans = orphans[np.append(sends, sends.any())[raft.peer[orphans]]]
+    cycles = positions[raft.execution.happens_before.unordered]
+    handover.doubt([*OWN_LOG, *ALL_LOGS, *DECISIONS], np.append(orphans, cycles))
+
+
+def _doubt_recorder_order(handover: Handover) -> None:
+    """The checks use `index` if receipts seem unrecorded. That is too lenient if the receipts are in other windows."""
+    raft = handover.raft
+    if raft.sample is None or not raft.one_recorder or not raft.sample.execution.messages.identified:
+        return
+    if _receipts(raft.sample) <= _receipts(raft):
+        return
+    installs = raft.snapshots.at[~raft.snapshots.taken]
+    for rule, past, at in (
+        ("leader-quorum", raft.past_votes, raft.leaders.at),
+        ("commit-quorum", raft.logs.past, raft.logs.commits.at),
+        ("snapshot-safety", raft.logs.past, installs),
+    ):
+        handover.doubt([rule], at[(at >= past.receipts_unrecorded_from[raft.process[at]]) | (not past.by_messages)])
+
+
+def _receipts(raft: ServerStates) -> set[tuple[str, str]]:
+    """Who records receiving which messages."""
+    receives: Bool = raft.kind(Kind.RECEIVE)
+    return {(raft.names[p], name) for name in MESSAGES for p in unique(raft.process[receives & raft.named(name)])}

@@ -1,0 +1,153 @@
+"""Adds up what the checks found in the parts of a run."""
+
+from __future__ import annotations
+
+import heapq
+import re
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from operator import itemgetter
+
+from tracekit.analysis.parts.scratch import Block
+from tracekit.base.statements import Assumed, Statement, Why, code_of, facts_of
+from tracekit.base.words import listed
+from tracekit.results import CheckResult, Verdict, Violation
+from tracekit.trace.guesses import Guess, guesses_among
+
+MAX_STATEMENTS = 8
+"""How many reasons, steps and assumptions of a check are kept."""
+
+
+def identity(violation: Violation) -> tuple[str, str]:
+    """What makes a violation the same in two parts: its anomaly, and the event that breaks the rule."""
+    return violation.anomaly, violation.events[-1].event if violation.events else violation.summary
+
+
+@dataclass
+class Merged:
+    """What one check has found in some parts. Its size does not grow with their number.
+
+    Attributes
+    ----------
+    sums: the parts' results added up, before `result` draws the conclusions.
+    moments: when each of the listed violations happened, by the run's best clock.
+    held: whether the check holds in some part.
+    assumed: for each code of an assumption, what the parts have assumed, as far as they must agree.
+    skipped: whether some part left out this optional check as too much work.
+    parts: how many parts were judged.
+    shown: the part with the first violation, if it was stored for a report.
+    stands: whether some violation stands even if the parts assume different things.
+    """
+
+    sums: CheckResult = field(default_factory=lambda: CheckResult(applicable=False))
+    moments: list[int] = field(default_factory=list)
+    held: bool = False
+    assumed: dict[str, list[tuple[str, ...]]] = field(default_factory=dict)
+    skipped: bool = False
+    parts: int = 0
+    shown: Block | None = None
+    stands: bool = False
+
+    @classmethod
+    def of(
+        cls, result: CheckResult, moments: list[int], agree: Collection[Assumed], contingent: Collection[str] = ()
+    ) -> Merged:
+        """The findings of one part. For the last parameters, see `Cut`."""
+        held = result.verdict is Verdict.HOLDS
+        # Where violations depend on a choice, assuming nothing is one too: the textbook's.
+        counts = (held or bool(result.violations)) if contingent else held and bool(result.rests_on)
+        by_code = {str(code): tuple(s for s in result.rests_on if code_of(s) == code and _choice(s)) for code in agree}
+        assumed = {code: [statements] for code, statements in by_code.items() if counts or statements}
+        stands = any(violation.anomaly not in contingent for violation in result.violations)
+        return cls(result, moments, held, assumed, parts=1, stands=stands)
+
+    def add(self, other: Merged, listed_at_most: int) -> list[Violation]:
+        """Adds the findings of more parts. Returns their violations that were not known yet."""
+        old, new = self.sums, other.sums
+        known = set(map(identity, old.violations))
+        fresh = [pair for pair in zip(other.moments, new.violations, strict=True) if identity(pair[1]) not in known]
+        # Each part lists root causes first, and merging keeps that order.
+        first = list(heapq.merge(zip(self.moments, old.violations, strict=True), fresh, key=itemgetter(0)))
+        if fresh and first[0] is fresh[0]:
+            self.shown = other.shown
+        self.moments = [moment for moment, _ in first[:listed_at_most]]
+        self.sums = new if not self.parts and not old.reasons else CheckResult(
+            examined=dict(_added(old.examined, new.examined)),
+            violations=tuple(violation for _, violation in first[:listed_at_most]),
+            violations_total=old.violations_total + new.violations_total - len(new.violations) + len(fresh),
+            reasons=_few(old.reasons, new.reasons),
+            tried=_few(old.tried, new.tried),
+            suspected=old.suspected or new.suspected,
+            applicable=old.applicable or new.applicable,
+            method=old.method or new.method,
+            rests_on=_few(old.rests_on, new.rests_on),
+            broken_assumptions=_few(old.broken_assumptions, new.broken_assumptions),
+            seconds=old.seconds + new.seconds,
+        )  # fmt: skip
+        for code, choices in other.assumed.items():
+            distinct = {tuple(map(_choice, one)): one for one in (*self.assumed.get(code, ()), *choices)}
+            self.assumed[code] = list(distinct.values())[:2]
+        self.held, self.skipped, self.parts = (
+            self.held or other.held,
+            self.skipped or other.skipped,
+            self.parts + other.parts,
+        )
+        self.stands |= other.stands
+        return [violation for _, violation in fresh]
+
+    def doubt(self, reason: str, *steps: str) -> None:
+        """Notes why the check cannot be said to hold. Its violations stand."""
+        self.sums = replace(self.sums, reasons=_few((reason,), self.sums.reasons), tried=_few(steps, self.sums.tried))
+
+    def excuse(self, reason: Statement) -> None:
+        """Turns the violations into suspects, because something may explain them."""
+        if violations := self.sums.violations:
+            self.sums, self.moments = (
+                replace(self.sums, violations=(), violations_total=0, suspected=violations[:1]),
+                [],
+            )
+            self.doubt(reason.reworded(f"But {reason}, which may explain it.").after_finding(violations[0].summary))
+
+    def result(self) -> CheckResult:
+        """Violated if one part is, else unknown if one is, and else it holds."""
+        # `tracekit.analysis.blame` turns these times into ranks.
+        result = replace(self.sums, position=self.moments[0]) if self.moments else self.sums
+        # That a part had nothing to examine is not true of the run.
+        if self.held or (self.parts > 1 and result.suspected):
+            reasons = tuple(reason for reason in result.reasons if code_of(reason) != Why.NOTHING_EXAMINED)
+            result = replace(result, reasons=reasons, tried=result.tried if reasons or self.parts == 1 else ())
+        if self.parts > 1 and re.search(r"\d", result.method):
+            result = replace(result, method=f"{result.method} (in the first part)")
+        for choices in self.assumed.values():
+            if len(choices) > 1 and not (result.violations and self.stands):
+                suspected = result.violations[:1] or result.suspected
+                result = replace(result, violations=(), violations_total=0, suspected=suspected)
+                statements = [statement for choice in choices for statement in choice]
+                what = listed(list(dict.fromkeys(map(_choice, statements))))
+                why = Statement(Why.AMBIGUOUS, f"the parts of the run hold under different assumptions: {what}")
+                steps = (
+                    f"if the guess is right for the whole run: {guess.declare}" for guess in guesses_among(statements)
+                )
+                result = replace(result, reasons=(*result.reasons, why), tried=_few(result.tried, list(steps)))
+        return result
+
+
+def _added(first: Mapping[str, int], second: Mapping[str, int]) -> Counter[str]:
+    total = Counter(first)
+    total.update(second)
+    return total
+
+
+def _choice(statement: str) -> str:
+    """What parts must agree on. The fact ``choice`` leaves out the evidence, and is empty if nothing was chosen."""
+    return statement.chosen if isinstance(statement, Guess) else str(facts_of(statement).get("choice", statement))
+
+
+def _few(first: Sequence[str], second: Sequence[str]) -> tuple[str, ...]:
+    """The statements that differ in more than their numbers. Beyond a few, only those with a new code are kept."""
+    kept: dict[str, str] = {}
+    for statement in (*first, *second):
+        if len(kept) < MAX_STATEMENTS or code_of(statement) not in map(code_of, kept.values()):
+            kept.setdefault(re.sub(r"\d[\d,.]*", "", statement), statement)
+    return tuple(kept.values())

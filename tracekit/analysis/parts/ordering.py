@@ -1,0 +1,126 @@
+"""Puts the rows of a large run in an order in which windows can follow each other.
+
+The order only decides how much can be judged. If it is poor, rows refer to other windows and checks become unknown.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+
+import numpy as np
+
+from tracekit.analysis.parts.cut import Labels
+from tracekit.analysis.parts.dealing import Deal, deal_out
+from tracekit.analysis.parts.large_run import LargeRun
+from tracekit.analysis.parts.rows import compacted, stack, where, with_columns, without_columns
+from tracekit.analysis.parts.sample import CLOCKS
+from tracekit.analysis.parts.scratch import Scratch
+from tracekit.base.arrays import Bool, Int64, inverse_permutation, isin, order_by
+from tracekit.order.program import ProgramOrder
+from tracekit.trace.columns import Column
+from tracekit.trace.join import concatenate
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+MOMENT = "tracekit.moment"
+EARLIEST = np.iinfo(np.int64).min
+
+
+def best_clock(sample: Trace) -> str | None:
+    """The column that orders the events of different processes best, if any does."""
+    shares = {name: column.present.mean() for name in (*CLOCKS, "vclock") if (column := sample.columns.get(name))}
+    return next(
+        (name for name, share in shares.items() if share > 0.5), max(shares, key=shares.__getitem__, default=None)
+    )
+
+
+def readings(trace: Trace, clock: str) -> Int64:
+    """What a clock shows at each row, or `EARLIEST`. A vector clock counts as the sum of its entries."""
+    column = trace.columns.get(clock)
+    if column is None or not column.present.any():
+        return np.full(len(trace), EARLIEST)
+    if isinstance(column, Column):
+        return np.where(column.present, column.values, EARLIEST)
+    assert isinstance(column.items, Column), "the schema's type was checked on read"
+    return np.where(column.present, np.diff(np.append(0, np.cumsum(column.items.values))[column.offsets]), EARLIEST)
+
+
+def moments(trace: Trace, times: Int64, highest: Int64) -> Int64:
+    """The highest time of each row's process so far. Sorting by it keeps program order, even if the clock is wrong.
+
+    highest: shape (processes,): the same before the first row. It is updated.
+    """
+    rows = ProgramOrder.of(trace).rows
+    process = trace.process[rows].astype(np.int64)
+    own = np.maximum(times[rows], highest[process])
+    if ((own[1:] < own[:-1]) & (process[1:] == process[:-1])).any():
+        distinct, rank = np.unique(own, return_inverse=True)
+        own = distinct[np.maximum.accumulate(process * len(trace) + rank) - process * len(trace)]
+    moment = np.empty(len(trace), np.int64)
+    moment[rows] = highest[process] = own  # Of several assignments to a cell, the last one stays.
+    return moment
+
+
+def in_time(run: LargeRun, columns: Collection[str], rows: int, horizon: int, scratch: Scratch) -> Iterator[Trace]:
+    """Yields the run piece by piece. Unless it is nearly in the order of time, it is first sorted through scratch."""
+    sample, clock = run.outline.sample, best_clock(run.outline.sample)
+    if clock is None or (run.in_program_order and _is_nearly_sorted(run, clock, horizon)):
+        yield from (piece for source in run.sources for piece in source.pieces(run.outline, columns))
+        return
+    times = readings(sample, clock)
+    order = order_by(times)
+    bounds = times[order][np.searchsorted(np.cumsum(run.weights[order]), np.arange(rows, run.events, rows))]
+    deal, highest = Deal(), np.full(len(sample.processes), EARLIEST)
+    for piece in (piece for source in run.sources for piece in source.pieces(run.outline, [*columns, clock])):
+        moment = readings(piece, clock)
+        moment = moments(piece, moment, highest) if run.in_program_order else moment
+        piece = with_columns(piece, **{MOMENT: Column(moment)})
+        deal.add(deal_out(piece, Labels(np.searchsorted(bounds, moment)), len(bounds) + 1, scratch))
+    for bucket in sorted(deal.buckets):
+        piece = scratch.read(deal.buckets[bucket], sample)
+        moment = moments(piece, readings(piece, MOMENT), np.full(len(sample.processes), EARLIEST))
+        order = order_by(moment) if run.in_program_order else order_by(moment, piece.seq)
+        yield without_columns(piece, {MOMENT, clock}.difference(columns)).select(order)
+    scratch.remove(deal.blocks)
+
+
+def _is_nearly_sorted(run: LargeRun, clock: str, horizon: int) -> bool:
+    """Whether few of the sample's evenly spread rows would move far. One recorder's order beats a logical clock."""
+    if clock in ("lamport", "vclock"):
+        return not run.outline.concatenated
+    times = readings(run.outline.sample, clock)
+    spread = np.flatnonzero((run.weights > 0) & (times > EARLIEST))
+    moved = np.abs(inverse_permutation(order_by(times[spread])) - np.arange(len(spread)))
+    return bool((moved * (run.events / max(1, len(spread))) > horizon / 4).sum() <= len(spread) / 100)
+
+
+def consistent_pieces(pieces: Iterator[Trace], horizon: int) -> Iterator[tuple[Trace, bool]]:
+    """Yields the pieces, and whether each is the last. A receive waits for its send if that is about to come."""
+    held: list[Trace] = []
+    pieces = (piece for piece in pieces if len(piece))
+    following = next(pieces, None)
+    while following is not None:
+        piece, following = stack([*held, following]), next(pieces, None)
+        waits = np.zeros(len(piece), np.bool_) if following is None else must_wait(piece, following, horizon)
+        held = [compacted(where(piece, waits))] if waits.any() else []
+        yield where(piece, ~waits), following is None
+
+
+def must_wait(rows: Trace, following: Trace, horizon: int) -> Bool:
+    """The rows that happen after a send among the next `horizon` rows. Without them, the rest is a consistent cut."""
+    waits, ids, later_ids = np.zeros(len(rows), np.bool_), rows.get("message"), following.get("message")
+    if ids is None or later_ids is None:
+        return waits
+    soon = np.flatnonzero(following.is_kind(Kind.SEND)[:horizon] & later_ids.present[:horizon])
+    start = max(0, len(rows) - 4 * horizon)
+    tail = np.arange(start, len(rows))
+    both = concatenate([ids.take(tail), later_ids.take(soon)], [len(tail), len(soon)])
+    assert isinstance(both, Column), "ids are no lists"
+    message, unsent = both.values[: len(tail)], both.values[len(tail) :]
+    kind, process, has_id = rows.kind[tail], rows.process[tail], ids.has(tail)
+    while (early := ~waits[start:] & has_id & (kind == Kind.RECEIVE) & isin(message, unsent)).any():
+        first = np.full(len(rows.processes), len(rows))
+        np.minimum.at(first, process[early], tail[early])
+        waits[start:] |= tail >= first[process]
+        unsent = message[waits[start:] & has_id & (kind == Kind.SEND)]
+    return waits

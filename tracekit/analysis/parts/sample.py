@@ -1,0 +1,101 @@
+"""A few rows that stand for a large run: an example of everything that it records, and an even selection.
+
+The examples answer what a run is about, which checks apply, and who records what. The selection estimates how many rows
+a cut chooses, and how they are spread over time.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tracekit.analysis.parts.cut import first_of_each, last_of_each
+from tracekit.analysis.parts.rows import FEW_STRINGS, compacted, with_columns
+from tracekit.base.arrays import Bool, Int64, factorize
+from tracekit.history.operations import client_rows
+from tracekit.trace.columns import Column, matching
+from tracekit.trace.trace import Trace
+
+WEIGHT = "tracekit.weight"
+"""How many rows of the run a row of the even selection stands for. It is 0 for the examples."""
+MAX_SORTS = 4096
+"""Beyond this many, the sorts of events are no longer told apart by process, and then no longer by their fields."""
+CLOCKS = ("index", "true_time_ns", "time_ns", "lamport")
+
+
+def sample_of(trace: Trace, size: int) -> Trace:
+    """Returns the examples, and about `size` evenly spread rows. The trace may consist of samples itself. O(n)."""
+    weight = _spread(trace, size)
+    rows = np.flatnonzero(_examples(trace) | (weight > 0))
+    return compacted(with_columns(trace.select(rows), **{WEIGHT: Column(weight[rows])}))
+
+
+def _spread(trace: Trace, size: int) -> Int64:
+    """Moves the weight of all rows to about `size` of them."""
+    given = trace.get(WEIGHT)
+    sums = np.arange(1, len(trace) + 1) if given is None else np.cumsum(given.values)
+    weight = np.zeros(len(trace), np.int64)
+    if len(trace):
+        total = int(sums[-1])
+        step = max(1, total // size) | 1  # An even step could pick only the invocations, or only the responses.
+        rows = np.unique(np.searchsorted(sums, [*range(step, total, step), total]))
+        weight[rows] = np.diff(sums[rows], prepend=0)
+    return weight
+
+
+def _examples(trace: Trace) -> Bool:
+    everything, calls = np.ones(len(trace), np.bool_), client_rows(trace)
+    chosen = _first_of_each_sort(trace)
+    for rows in (everything, *([calls] if calls.any() and not calls.all() else [])):
+        chosen |= first_of_each(rows, trace.process) | last_of_each(rows, trace.process)
+    for name, column in trace.columns.items():
+        present = column.present
+        if present.any():
+            chosen[[present.argmax(), present.argmin()]] = True
+        if isinstance(column, Column) and name in CLOCKS and present.any():
+            times = (
+                column.values if present.all() else np.where(present, column.values, column.values[present.argmax()])
+            )
+            chosen[[times.argmin(), times.argmax()]] = True
+    for name in ("peer", "source", "fault.process"):
+        if (values := trace.get(name)) is not None and values.texts is not None and len(values.texts):
+            chosen |= first_of_each(
+                values.present, values.values, trace.kind, _names(trace) * (name == "fault.process")
+            )
+    return chosen
+
+
+def _first_of_each_sort(trace: Trace) -> Bool:
+    """Events differ in their kind, name and function, and as far as that leaves few, in their fields and process."""
+    f = trace.get("f")
+    is_named = f is not None and f.texts is not None and len(f.texts) <= FEW_STRINGS
+    sorts: list[NDArray[Any]] = [
+        trace.kind,
+        *([_names(trace)] if "name" in trace else []),
+        *([f.values] if f and is_named else []),
+    ]
+    fields = np.zeros(len(trace), np.int32)
+    optional = [column for column in trace.columns.values() if column.stored_valid is not None]
+    for number, column in enumerate(optional, 1):
+        fields += fields + column.present
+        if number % 8 == 0:  # Dense codes keep this linear.
+            fields = factorize(fields)[1].astype(np.int32)
+    for finer in (2, 1, 0):
+        first = first_of_each(np.ones(len(trace), np.bool_), *sorts, *(fields, trace.process)[:finer])
+        if np.count_nonzero(first) <= MAX_SORTS:
+            break
+    return first
+
+
+def _names(trace: Trace) -> Int64:
+    """The codes of the events' names, with -1 for free-form names if they are many."""
+    names = trace.get("name")
+    if names is None or names.texts is None:
+        return np.zeros(len(trace), np.int64)
+    codes = np.arange(len(names.texts))
+    if len(codes) > FEW_STRINGS:
+        codes = np.where(matching(names.texts, r"(?i)^[a-z_]+[._-][a-z_.-]+$"), codes, -1)
+    by_row: Int64 = np.append(codes, -1)[names.values]
+    return by_row

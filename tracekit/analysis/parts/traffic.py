@@ -1,0 +1,117 @@
+"""What is true of all messages of a large run, which neither a window nor a part can see.
+
+Windows forget messages, so they cannot tell that an id is used again. A part of a cut by a column has only its own
+messages, so it cannot tell that other sends are missing from the recording. A pass by message id settles both. It is
+made only if a verdict depends on it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from tracekit.analysis.parts.cut import ByColumn, Labels, Window, labels_of
+from tracekit.analysis.parts.dealing import load_part
+from tracekit.analysis.parts.judging import Job
+from tracekit.analysis.parts.scratch import Block
+from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.execution import Execution
+from tracekit.order.matching import Messages
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+NEW_IDS = Statement(Assumed.ORDER, "no message id is reused beyond the horizon (assumed)")
+REUSED_IDS = Statement(Why.OTHER_PART, "a message id is reused in a later part of the run")
+
+BY_ID = ByColumn(
+    "by message, to compare ids",
+    (),
+    rows=lambda piece: piece.is_kind(Kind.SEND, Kind.RECEIVE),
+    columns=lambda sample: ("message", "peer", "name"),
+    label=lambda piece, final: Labels(labels_of(piece, "message")),
+)
+
+
+@dataclass
+class SentIds:
+    """What windows remember of the message ids that they have forgotten.
+
+    Attributes
+    ----------
+    count: how many ids they took for new. The run has fewer if one was used again.
+    highest: the largest id that they have forgotten, if ids are numbers.
+    may_repeat: whether some id that they took for new may have been forgotten before.
+    """
+
+    count: int = 0
+    highest: int | None = None
+    may_repeat: bool = False
+
+    def note(self, window: Window, keep: Bool) -> bool:
+        """Notes the sends of a window. Returns whether one repeats a message whose receipt was judged before."""
+        messages, ids = window.execution.messages, window.execution.trace.get("message")
+        if ids is None:
+            return False
+        sends, is_new = messages.sends, window.new[messages.sends]
+        new, identity = sends[is_new], messages.identity
+        known = _by_id(messages, sends[~is_new])[identity[new]]
+        fresh = new[~known]
+        if window.forgot and len(fresh):
+            grow = ids.texts is None and self.highest is not None and int(ids.values[fresh].min()) > self.highest
+            self.may_repeat |= not grow
+        self.count += int(np.count_nonzero(_by_id(messages, fresh)))
+        if ids.texts is None and not keep.all():
+            highest = int(ids.values[sends[~keep[sends]]].max(initial=np.iinfo(np.int64).min))
+            self.highest = highest if self.highest is None else max(highest, self.highest)
+        judged = messages.receives[~window.new[messages.receives]]
+        return bool(_by_id(messages, judged)[identity[new[known]]].any())
+
+
+def _by_id(messages: Messages, rows: Int64) -> Bool:
+    chosen = np.zeros(int(messages.identity.max(initial=-1)) + 1, np.bool_)
+    chosen[messages.identity[rows]] = True
+    return chosen
+
+
+@immutable
+class Traffic:
+    """The messages of a run, or of some of its ids.
+
+    Attributes
+    ----------
+    ids: how many distinct ids are sent.
+    lost_send: see `Outline`.
+    received_early: whether a receive is listed before its send.
+    """
+
+    ids: int = 0
+    lost_send: Statement | None = None
+    received_early: bool = False
+
+    def __add__(self, other: Traffic) -> Traffic:
+        early = self.received_early or other.received_early
+        return Traffic(self.ids + other.ids, self.lost_send or other.lost_send, early)
+
+
+def without_send(rows: Trace, messages: Messages, sample: Trace) -> Int64:
+    """The receives whose send is missing although the run records such sends. Some clients record nothing."""
+    orphans, names, all_names = messages.orphans, rows.get("name"), sample.get("name")
+    if not len(orphans) or names is None or all_names is None or names.texts is None:
+        return orphans
+    sent = {all_names.at(row) for row in np.flatnonzero(sample.is_kind(Kind.SEND)).tolist()}
+    return orphans[isin(names.values[orphans], [-1 if name is None else names.code(str(name)) for name in sent])]
+
+
+def traffic_of(blocks: Sequence[Block], job: Job) -> Traffic:
+    """A task: examines a part of `BY_ID`."""
+    part = load_part(blocks, BY_ID, job)
+    messages = Execution(part).messages
+    orphans = without_send(part, messages, job.outline.sample)
+    lost = np.concatenate([orphans, messages.ambiguous, messages.uncertain])[:1].tolist()
+    why = (f"the send of the message that {part.event(row)} received is missing or not unique" for row in lost)
+    ids = int(np.count_nonzero(_by_id(messages, messages.sends)))
+    return Traffic(ids, next((Statement(Why.EVENTS_MISSING, words) for words in why), None), not messages.sent_above)

@@ -1,0 +1,254 @@
+"""Weighs each verdict against what was guessed and what was not understood. No other code does that.
+
+A verdict becomes UNKNOWN if another plausible reading of the input would reverse it, if the mapping has an open
+question about it, or if it is a pass and a line that was not understood could be an event that the check reads. An
+excerpt has no verdict but the violation that it was made for.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why, has_code
+from tracekit.base.words import count, shorten
+from tracekit.checks.rules.gaps import Gaps
+from tracekit.execution import Execution
+from tracekit.results import CheckResult, Verdict
+from tracekit.trace.excerpt import Mark
+from tracekit.trace.guesses import ANY_FIELD, PASS, Alternative, Guess, guesses_among
+from tracekit.trace.trace import Trace
+from tracekit.vocabulary.near_misses import misspellings
+
+Judge = Callable[[Execution, Collection[str] | None], Sequence[CheckResult]]
+"""Runs the checks that the user asked for, or only those of them that are listed."""
+
+HISTORY_FAMILIES = ("consistency", "session", "isolation", "theory", "watch")
+MESSAGE_FAMILIES = ("clock", "channel", "timing", "broadcast", "snapshot")
+FAMILIES_READING = {
+    **dict.fromkeys(("f", "key", "value", "op", "txn", "history", "replica"), HISTORY_FAMILIES),
+    **dict.fromkeys(("message", "peer", "lamport", "vclock"), MESSAGE_FAMILIES),
+    **dict.fromkeys(("time_ns", "true_time_ns"), (*HISTORY_FAMILIES, "clock", "timing", "lock", "request")),
+    "commit": ("atomic-commit",),
+    "hlc": ("clock",),
+    "span": ("request",),
+}
+"""By field or domain, the families that read it, apart from the family that has the domain's name."""
+OPEN_FAMILIES = ("monitor", "predicate")
+"""Their checks are the user's own, and may read anything."""
+
+MAX_EVENTS_TO_TRY = 100_000
+"""A larger run is not checked a second time only to give advice."""
+DECIDED = (Verdict.HOLDS, Verdict.VIOLATED)
+
+
+@immutable
+class Doubt:
+    """Why one check's verdict does not stand, and the steps that would settle it."""
+
+    result: CheckResult
+    reason: Statement
+    steps: tuple[str, ...]
+
+
+def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) -> list[CheckResult]:
+    """Returns the results, with UNKNOWN in place of each verdict that does not stand.
+
+    If another reading shows a violation of a check that has no result yet, that check is added as UNKNOWN.
+    """
+    trace = execution.trace
+    doubts = [*_open_questions(results, trace), *_lines_not_understood(results, trace)]
+    for guess, scope in _guesses(results, execution):
+        affected = [result for result in results if scope is None or result.check in scope]
+        for other in guess.alternatives:
+            if not other.can_be_tried:
+                doubts += _possible_reversals(affected, guess, other)
+            elif PASS in other.reverses:
+                doubts += _reversals(affected, judge(_under(other, execution), scope), guess, other)
+            elif failing := [r for r in affected if r.verdict is not Verdict.HOLDS and _is_shown(r)]:
+                names = {result.check for result in failing}
+                doubts += _reversals(failing, judge(_under(other, execution), names), guess, other)
+    weighed = {result.check: result for result in results}
+    for doubt in doubts:
+        weighed[doubt.result.check] = _withdraw(weighed.get(doubt.result.check, doubt.result), doubt)
+    if execution.excerpt is not None:
+        return _as_excerpt(weighed, execution.excerpt)
+    return _suggest_complete(list(weighed.values()), execution, judge)
+
+
+def _as_excerpt(results: Mapping[str, CheckResult], mark: Mark) -> list[CheckResult]:
+    """Keeps only the violation that an excerpt was made for. Removing events may have caused or hidden any other."""
+    own = results.get(mark.check, CheckResult(check=mark.check))
+    shown = [one for one in own.violations if (one.anomaly, one.culprit or "") == (mark.anomaly, mark.event)]
+    why = Statement(Why.EVENTS_MISSING, f"this is an excerpt, which can show only one violation of {mark.check}")
+    steps = (*mark.needs, "analyze the original run")
+
+    def undecided(result: CheckResult) -> CheckResult:
+        return CheckResult(check=result.check, required=result.required, reasons=(why,), tried=steps)
+
+    if shown:  # Its damage, and what else would explain it, depend on events that were left out.
+        violation = replace(shown[0], damage="", unless="")
+        own = replace(own, violations=(violation,), violations_total=1, reasons=(), suspected=(), facts={}, remark="")
+    else:
+        own = replace(undecided(own), reasons=(why.reworded(f"{why}, and it does not appear with these settings"),))
+    others = [undecided(result) for name, result in results.items() if name != mark.check and result.required]
+    return [replace(own, required=True, broken_assumptions=()), *others]
+
+
+def _suggest_complete(results: list[CheckResult], execution: Execution, judge: Judge) -> list[CheckResult]:
+    """Names ``--complete`` for the required checks that it would settle. It is tried first, so the advice is true."""
+    unknown = [result for result in results if result.required and result.verdict is Verdict.UNKNOWN]
+    names = {result.check for result in unknown if has_code(result.reasons, Why.EVENTS_MISSING) and not result.tried}
+    if not names or len(execution.trace) > MAX_EVENTS_TO_TRY or execution.derive(Gaps).declared_all:
+        return results
+    complete = Execution(execution.trace.declaring(True, None), execution.options)
+    settled = {result.check for result in judge(complete, names) if result.verdict in DECIDED}
+    step = "--complete, if the files contain every event of the run"
+    return [replace(result, tried=(step,)) if result.check in settled else result for result in results]
+
+
+def guesses_of_run(execution: Execution) -> list[Guess]:
+    """The guesses that all checks rest on: those of the readers, and that near misses of known names mean nothing."""
+    misspelled = execution.derive(_misspellings)
+    return [*guesses_among(execution.trace.inferred), *([misspelled] if misspelled else [])]
+
+
+def _misspellings(execution: Execution) -> Guess | None:
+    """A part has the guess of its run among what was inferred."""
+    return None if execution.trace.outline else misspellings(execution.trace)
+
+
+def reads(check: str, fields: Collection[str]) -> bool:
+    """Whether a check may read one of the fields."""
+    family = check.partition(".")[0]
+    domains = {field.partition(".")[0] for field in fields}
+    if ANY_FIELD in domains or family in domains or (domains and family in OPEN_FAMILIES):
+        return True
+    return any(family in FAMILIES_READING.get(domain, ()) for domain in domains)
+
+
+def _withdraw(result: CheckResult, doubt: Doubt) -> CheckResult:
+    """Makes a result UNKNOWN. Its violations become suspects."""
+    suspects = [doubt.reason.reworded(f"suspected: {violation.summary}") for violation in result.violations[:1]]
+    return replace(
+        result,
+        required=result.required or doubt.result.required,
+        reasons=tuple(dict.fromkeys([*result.reasons, doubt.reason, *suspects])),
+        tried=tuple(dict.fromkeys([*result.tried, *doubt.steps])),
+        suspected=result.violations or result.suspected,
+        violations=(), violations_total=0, certificate=None, implied_by=None, remark="",
+    )  # fmt: skip
+
+
+def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Doubt]:
+    """A question about both verdicts is also the likely reason why a required check has neither."""
+    run, steps = trace.run, ("answer the question in the mapping, and delete any line that asks it",)
+    both = [question for question in run.unsure if question in run.unread]
+    for result in results:
+        at_stake = {Verdict.VIOLATED: run.unsure, Verdict.HOLDS: run.unread, Verdict.UNKNOWN: both}
+        for question in at_stake.get(result.verdict, ()) if _is_shown(result) else ():
+            sentence = question if result.required else "the mapping has an open question"
+            yield Doubt(result, Statement(Why.OPEN_QUESTION, sentence), steps)
+
+
+def _is_shown(result: CheckResult) -> bool:
+    """Whether the output says much about this result. It says little about undecided measurements."""
+    return result.required or result.verdict in DECIDED
+
+
+def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Iterator[Doubt]:
+    suspicious = [shape for account in trace.accounts for shape in account.shapes if shape.fields]
+    for result in results:
+        shapes = [shape for shape in suspicious if reads(result.check, shape.fields)]
+        if shapes and (result.verdict is Verdict.HOLDS or (result.required and _waits_for_input(result))):
+            first, total = shapes[0], sum(shape.count for shape in shapes)
+            sentence = (
+                f"{count(total, 'line')} that tracekit did not understand may record what this check reads, "
+                f"such as {first.place}: {shorten(first.example)}"
+            )
+            step = f"map such lines, or ignore them in the mapping: {first.dismiss}"
+            yield Doubt(result, Statement(Why.INPUT_SKIPPED, sentence), (step,) if first.dismiss else ())
+
+
+def _waits_for_input(result: CheckResult) -> bool:
+    return result.verdict is Verdict.UNKNOWN and has_code(result.reasons, Why.INPUT_SKIPPED)
+
+
+def _guesses(results: Sequence[CheckResult], execution: Execution) -> list[tuple[Guess, set[str] | None]]:
+    """Each guess that has alternatives, with the checks that rest on it. None stands for all checks."""
+    of_checks: dict[Guess, set[str]] = {}
+    for result in results:
+        dependents = {other.check for other in results if other.implied_by == result.check}
+        for guess in guesses_among(result.rests_on):
+            if guess.alternatives and result.verdict in DECIDED:
+                of_checks.setdefault(guess, set()).update({result.check}, dependents)
+    return [*((guess, None) for guess in guesses_of_run(execution) if guess.alternatives), *of_checks.items()]
+
+
+def _under(reading: Alternative, execution: Execution) -> Execution:
+    trace = reading.reread() if reading.reread else execution.trace
+    return Execution(trace, replace(execution.options, **reading.options))
+
+
+def _reversals(
+    chosen: Sequence[CheckResult], otherwise: Sequence[CheckResult], guess: Guess, other: Alternative
+) -> Iterator[Doubt]:
+    """Compares the results under two readings."""
+    seconds = {result.check: result for result in otherwise}
+    examined = [result for result in chosen if result.verdict is not Verdict.NOT_APPLICABLE]
+    for first in examined:
+        second = seconds.pop(first.check, CheckResult(applicable=False))
+        settles = first.verdict is Verdict.UNKNOWN and first.required and second.verdict in DECIDED
+        if settles or (first.verdict in other.reverses and _is_reversed(first, second)):
+            yield _ambiguity(first, guess, other, _outcome(second))
+    if PASS not in other.reverses:
+        return
+    # The remaining checks have events only under the other reading. The worst of them speaks for all.
+    at_stake = [Verdict.VIOLATED, Verdict.UNKNOWN]
+    if not any(result.required for result in examined):
+        at_stake.append(Verdict.HOLDS)  # There is no pass to lose, but the user learns what would give one.
+    news = [second for second in seconds.values() if second.required and not _examined_nothing(second)]
+    for verdict in at_stake:
+        if (worst := next((second for second in news if second.verdict is verdict), None)) is not None:
+            yield _ambiguity(CheckResult(check=worst.check, required=True), guess, other, _outcome(worst))
+            return
+
+
+def _is_reversed(first: CheckResult, second: CheckResult) -> bool:
+    """Whether the second result takes away the first one's verdict. A reading without events takes away no pass."""
+    if second.verdict is first.verdict:
+        return False
+    return first.verdict is Verdict.VIOLATED or not _examined_nothing(second)
+
+
+def _examined_nothing(result: CheckResult) -> bool:
+    return result.verdict not in DECIDED and (not result.reasons or has_code(result.reasons, Why.NOTHING_EXAMINED))
+
+
+def _outcome(result: CheckResult) -> str:
+    if result.verdict is Verdict.VIOLATED:
+        return f"it is violated: {result.violations[0].summary}" if result.violations else "it is violated."
+    return "it holds." if result.verdict is Verdict.HOLDS else "it cannot be decided."
+
+
+def _possible_reversals(results: Sequence[CheckResult], guess: Guess, other: Alternative) -> Iterator[Doubt]:
+    for result in results:
+        if result.verdict is Verdict.UNKNOWN and result.required and len(other.reverses) == len(DECIDED):
+            outcome = "it may be decided."
+        elif result.verdict in other.reverses:
+            outcome = "it may be violated." if result.verdict is Verdict.HOLDS else "it may hold."
+        else:
+            continue
+        if reads(result.check, other.fields):
+            yield _ambiguity(result, guess, other, outcome)
+
+
+def _ambiguity(result: CheckResult, guess: Guess, other: Alternative, outcome: str) -> Doubt:
+    """Spells out both readings, and the option that chooses each."""
+    sentence = f"The verdict depends on a guess: {guess.chosen}. But {other.evidence}. If {other.reading}, {outcome}"
+    otherwise = "if not" if len(guess.alternatives) == 1 else f"if {other.reading}"
+    steps = (f"if the guess is right: {guess.declare}", f"{otherwise}: {other.declare}")
+    return Doubt(
+        result, Statement(Why.AMBIGUOUS, sentence), (other.declare,) if other.declare == guess.declare else steps
+    )

@@ -1,0 +1,297 @@
+"""Runs the checks that a request calls for, weighs their verdicts, and collects the result."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from tracekit.analysis.blame import assign_blame
+from tracekit.analysis.request import Request, require_examined
+from tracekit.analysis.result import RunResult, TraceSummary
+from tracekit.analysis.weighing import guesses_of_run, weigh
+from tracekit.base import shell
+from tracekit.base.arrays import unique
+from tracekit.base.statements import Assumed, Statement, Why, has_code
+from tracekit.base.threads import Task
+from tracekit.base.words import count
+from tracekit.checks.consistency import effort, ladder
+from tracekit.checks.rules.check import Check
+from tracekit.checks.rules.gaps import Gaps
+from tracekit.execution import Execution, Interrupted, Options
+from tracekit.inputs.reading import read_trace
+from tracekit.registry import check_names
+from tracekit.results import CheckResult, Verdict
+from tracekit.trace.guesses import Guess
+from tracekit.trace.memory import is_lack_of_memory
+from tracekit.trace.packed import MIN_PACKED
+from tracekit.trace.run import EXCERPT, Run
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+from tracekit.version import TOOL
+
+Progress = Callable[[str, int, int], None]
+NOT_CHECKED = "not-checked"
+"""The name of the only check in the result of a run whose turn never came."""
+
+
+def analyze(
+    trace: Trace | Execution | str | os.PathLike[str],
+    *,
+    check: str | Sequence[str] = (),
+    expect: str | None = None,
+    everything: bool = False,
+    options: Options | None = None,
+    command: str = "",
+    progress: Progress | None = None,
+) -> RunResult:
+    """Checks one run. The required checks decide the verdict, and the others are only shown.
+
+    Parameters
+    ----------
+    trace: a trace, or the path of a file that holds one.
+    check: names or globs of the required checks. Default: those that the trace claims, or else the usual ones.
+    expect: a consistency model. It and all weaker ones are required, and no other model is.
+    everything: also run the checks that `check` or `expect` leaves out, and the expensive ones.
+    progress: called before each check with its name, the number of checks done, and their total.
+
+    Raises
+    ------
+    TracekitError: TK301 for an unknown check or consistency model, TK302 for an unknown specification.
+
+    Ctrl-C makes the running check and all later ones unknown. The results so far are returned.
+    """
+    started = time.perf_counter()
+    if isinstance(trace, str | os.PathLike):
+        trace = read_trace(trace)
+    execution = trace if isinstance(trace, Execution) else Execution(trace, options)
+    request = Request.of([check] if isinstance(check, str) else check, expect, everything, execution)
+    digest = Task(lambda: execution.trace.digest)  # A large text takes a while to hash.
+    results, not_checked = _judge(request, execution, progress)
+    results = weigh(results, execution, lambda other, only: _judge(request, other, progress, only)[0])
+    result = conclude(request, execution, results, not_checked, digest.result())
+    return replace(result, seconds=time.perf_counter() - started, command=command)
+
+
+def unchecked(trace: Trace) -> RunResult:
+    """The result of a run that was left out because of Ctrl-C. It is unknown, so that nothing takes it for a pass."""
+    why = Statement(Why.INTERRUPTED, "interrupted before this run was checked")
+    return RunResult(
+        _summarize(trace, ""), (CheckResult(reasons=(why,), check=NOT_CHECKED, required=True),), (), tool=TOOL
+    )
+
+
+def conclude(
+    request: Request, execution: Execution, results: Sequence[CheckResult], not_checked: tuple[str, ...], digest: str
+) -> RunResult:
+    """Collects the weighed results of the checks into that of the run."""
+    results = require_examined(request, sorted(results, key=lambda result: result.check), execution)
+    results = assign_blame(results, execution, execution.trace.run.broken_assumptions)
+    return RunResult(
+        trace=_summarize(execution.trace, digest),
+        checks=tuple(replace(result, rests_on=frozen(result.rests_on)) for result in results),
+        rests_on=frozen(_rests_on(execution, results)),
+        not_checked=not_checked,
+        ladder=ladder.summary(results),
+        broken_assumptions=_broken_assumptions(execution.trace.run, results),
+        tool=TOOL,
+        again=execution.trace.run.command and shell.requoted(execution.trace.run.command),
+        notes=execution.trace.notes,
+    )
+
+
+def _judge(
+    request: Request, execution: Execution, progress: Progress | None, only: Collection[str] | None = None
+) -> tuple[list[CheckResult], tuple[str, ...]]:
+    """Runs the checks on one reading of the run. Returns their results, and phrases for what was not checked.
+
+    only: leave out all other checks.
+    """
+    applicable = request.applicable(execution)
+    chosen, required = request.choose(applicable, execution)
+    if only is not None:
+        chosen = {name: candidate for name, candidate in chosen.items() if name in only}
+    spare_s = float("inf") if request.everything else effort.allowance(required, execution)
+    by_name, skipped = run_checks(chosen, execution, required, request.asked, spare_s, progress)
+    results = request.label(by_name, required, execution)
+    return results, describe_unchecked(applicable, execution, skipped, len(applicable) - len(chosen))
+
+
+def run_checks(
+    applicable: Mapping[str, Check],
+    execution: Execution,
+    required: Collection[str],
+    asked: Collection[str],
+    spare_s: float,
+    progress: Progress | None,
+) -> tuple[dict[str, CheckResult], list[str]]:
+    """Returns the results by name, and the optional checks that were skipped as too expensive.
+
+    Required checks run first. A check whose result follows from the ladder is not run, unless it is `asked` for.
+    spare_s: what the optional checks may cost together, as `effort` estimates it.
+    """
+    results_by_name: dict[str, CheckResult] = {}
+    skipped: list[str] = []
+    several = sum(name in ladder.IMPLIES for name in applicable) > 1
+    models = ladder.comparable(execution) if several else frozenset()
+    interrupted, family = False, ""
+    for done, name in enumerate(sorted(ladder.in_turn(applicable), key=lambda name: name not in required)):
+        if progress:
+            progress(name, done, len(applicable))
+        answer = None if name in asked else ladder.follows(name, results_by_name, models)
+        cost = 0.0 if name in required else effort.seconds(name, execution)
+        if answer is not None:
+            results_by_name[name] = answer
+        elif interrupted:
+            results_by_name[name] = CheckResult(
+                reasons=(Statement(Why.INTERRUPTED, "interrupted before this check started"),)
+            )
+        elif name not in required and (applicable[name].search or cost > spare_s):
+            skipped.append(name)
+        else:
+            spare_s -= cost
+            if family not in ("", applicable[name].family) and len(execution.trace) >= MIN_PACKED:
+                execution.release()
+            family = applicable[name].family
+            try:
+                results_by_name[name] = _run(applicable[name], execution, name in required)
+            except Interrupted as stopped:
+                interrupted = True
+                results_by_name[name] = stopped.result
+            except KeyboardInterrupt:
+                interrupted = True
+                results_by_name[name] = CheckResult(reasons=(Statement(Why.INTERRUPTED, "interrupted"),))
+    for name in models & applicable.keys():
+        # A violation of a weaker model violates all stronger ones, however hard those are to decide.
+        if name not in results_by_name or results_by_name[name].verdict is Verdict.UNKNOWN:
+            # A model that was asked for and examined nothing passes only as part of a required one that did.
+            vacuous = (
+                name in asked
+                and name in results_by_name
+                and has_code(results_by_name[name].reasons, Why.NOTHING_EXAMINED)
+            )
+            evidence = {other: result for other, result in results_by_name.items() if other in required or not vacuous}
+            answer = ladder.follows(name, evidence, models)
+            results_by_name |= {name: answer} if answer is not None else {}
+    return results_by_name, [name for name in skipped if name not in results_by_name]
+
+
+def _run(candidate: Check, execution: Execution, required: bool) -> CheckResult:
+    started = time.perf_counter()
+    missing = _unusable_columns(candidate, execution)
+    options = execution.options
+    if not required:
+        options = replace(options, budget_s=min(options.budget_s, effort.SEARCH_S))
+    try:
+        outcome = CheckResult(reasons=missing) if missing else candidate.run(execution, options)
+    except (MemoryError, OSError, ImportError) as error:  # the other checks may still fit
+        if not is_lack_of_memory(error):
+            raise
+        sentence = "the check ran out of memory" + (f": {error}" if str(error) else "")
+        outcome = CheckResult(reasons=(Statement(Why.MEMORY, sentence, exhausted=True),))
+    return replace(outcome, seconds=time.perf_counter() - started)
+
+
+def _unusable_columns(candidate: Check, execution: Execution) -> tuple[str, ...]:
+    """Why the check cannot read what it needs."""
+    return tuple(Statement(Why.FIELD_MISSING, why) for name in candidate.columns if (why := execution.unusable(name)))
+
+
+def _summarize(trace: Trace, digest: str) -> TraceSummary:
+    first = tuple(
+        {"place": s.place, "reason": s.reason, "text": s.text, "field": s.field} for s in trace.set_aside.first
+    )
+    return TraceSummary(
+        path=trace.path or "",
+        digest=digest,
+        events=len(trace),
+        processes=trace.processes,
+        set_aside=trace.set_aside.count,
+        set_aside_counts=trace.set_aside.counts,
+        set_aside_first=first,
+        title=title(trace),
+        accounts=trace.accounts,
+    )
+
+
+def title(trace: Trace) -> str:
+    """Describes the run in one line: ``raft: 5 nodes, 4 clients, seed 7, async network``."""
+    run = trace.run
+    invoking = {trace.processes[code] for code in unique(trace.process.compress(trace.is_kind(Kind.INVOKE)))}
+    # A client that continues under a new name (c1.2) after an unanswered operation is still client c1.
+    clients = len({name if name.rpartition(".")[0] not in invoking else name.rpartition(".")[0] for name in invoking})
+    number, what = (run.n, "node") if run.n else (trace.components or len(trace.processes), "process")
+    parts = [f"1 {what}" if number == 1 else f"{number} {what}{'es' if what == 'process' else 's'}"]
+    if clients:
+        parts.append(f"{clients} clients" if clients > 1 else "1 client")
+    if run.seed is not None:
+        parts.append(f"seed {run.seed}")
+    if run.network:
+        parts.append(f"{run.network} network")
+    subject = run.protocol or run.system
+    whole = (f"{subject}: " if subject else "") + ", ".join(parts)
+    return f"excerpt, {whole}" if EXCERPT in run.other else whole
+
+
+def _rests_on(execution: Execution, results: Sequence[CheckResult]) -> tuple[str, ...]:
+    """What the verdicts assume, each said once."""
+    assumptions = [*_assumed_of_recording(execution), *(one for result in results for one in result.rests_on)]
+    return tuple(dict.fromkeys(assumptions))
+
+
+def frozen(assumptions: Sequence[str]) -> tuple[str, ...]:
+    """A result must not keep the input alive through the alternatives of its guesses."""
+    return tuple(one.frozen() if isinstance(one, Guess) else one for one in assumptions)
+
+
+def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
+    trace = execution.trace
+    if execution.excerpt is not None:
+        yield execution.excerpt.statement
+        return
+    if trace.outline is None and ("vclock" in trace or bool(trace.is_kind(Kind.SEND, Kind.RECEIVE).any())):
+        yield Statement(Assumed.ORDER, execution.happens_before.words)
+    gaps = execution.derive(Gaps)
+    if jumps := len(gaps.rows_after_gap):
+        yield Statement(Assumed.COVERAGE, f"some events were not recorded ({count(jumps, 'gap')} in seq)")
+    elif trace.outline and (jumps := sum(trace.outline.missing.values())):
+        yield Statement(Assumed.COVERAGE, f"{count(jumps, 'event')} not recorded (gaps in seq)")
+    if not (gaps.declared_starts or gaps.declared_ends or gaps.partial):
+        whole = f"the recording is {'otherwise ' if jumps else ''}complete"
+        yield Guess(Assumed.COVERAGE, whole, "assumed", "--complete")
+    if not gaps.marked_complete:
+        yield Statement(Assumed.COVERAGE, "the file is not marked complete, so its end may be missing")
+    if repeated := len(execution.program_order.repeated(trace)):
+        events = "1 event has" if repeated == 1 else f"{repeated:,} events have"
+        yield Statement(Assumed.ORDER, f"{events} the same process and seq as another event, so file order is used")
+    for phrase in trace.inferred:
+        yield phrase if isinstance(phrase, Statement) else Statement(Assumed.READER, phrase)
+    yield from guesses_of_run(execution)
+
+
+def _broken_assumptions(run: Run, results: Sequence[CheckResult]) -> tuple[str, ...]:
+    """Those that the recorder knew of, and those that the checks found."""
+    declared = [Statement(Assumed.FAULTS, phrase) for phrase in run.broken_assumptions]
+    return tuple(dict.fromkeys([*declared, *(one for result in results for one in result.broken_assumptions)]))
+
+
+def describe_unchecked(
+    applicable: Mapping[str, Check], execution: Execution, skipped: Sequence[str], unasked: int
+) -> tuple[str, ...]:
+    """Phrases for what was not checked. skipped: too expensive. unasked: how many checks nobody asked for."""
+    families = {c.family for c in applicable.values()} | {"predicate"}  # predicates need no events of their own
+    absent = sorted({name.partition(".")[0] for name in check_names()} - families)
+    phrases = [f"{count(unasked, 'other check')} (--all runs them)"] if unasked else []
+    phrases += ["liveness"] if not execution.trace.run.quiescent else []
+    if absent:
+        phrases.append(
+            f"{len(absent)} families that have no events here ({', '.join(absent)})"
+            if len(absent) > 1
+            else f"{absent[0]}, which has no events here"
+        )
+    for searches, why in ((True, "NP-hard search"), (False, "expensive")):
+        names = [name for name in skipped if applicable[name].search is searches]
+        if names:
+            phrases.append(f"{', '.join(names)} ({why}, so not run without --check, --expect or --all)")
+    return tuple(phrases)

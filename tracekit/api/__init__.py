@@ -1,0 +1,243 @@
+"""The commands as Python functions. docs/guides/python.md shows how to use them.
+
+This module has `analyze` and its keywords, which `show`, `shrink` and `sql` take too.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import timedelta
+from typing import TYPE_CHECKING, Any, Literal, TypedDict, Unpack, cast, get_args, overload
+
+from tracekit.analysis import whole
+from tracekit.analysis.analyst import Analyst, Resources, check_whole
+from tracekit.analysis.result import RunResult
+from tracekit.api.result import Result
+from tracekit.base.words import parse_duration, parse_size
+from tracekit.errors import TracekitError, nearest
+from tracekit.execution import Execution, Options
+from tracekit.history.models.choice import parse_model
+from tracekit.history.models.model import Model
+from tracekit.history.models.user import model_of
+from tracekit.inputs.settings import Settings as RunSettings
+from tracekit.inputs.values import Source, not_a_run, trace_of
+
+if TYPE_CHECKING:
+    from tracekit.monitors.loading import MonitorSource
+
+Names = str | Sequence[str]
+Duration = str | float | timedelta
+"""``"5ms"``, or a number of seconds."""
+Causality = Literal["sessions", "messages", "both"]
+Repeats = Literal["keep", "drop"]
+
+KEYWORDS = {"--check": "checks=", "--expect": "expect=", "--from": "format=", "--model": "model="} | {
+    f"--{name}": f"{name.replace('-', '_')}=" for name in ("max-memory", "engine", "horizon")
+}
+"""How errors spell an option of the command line in Python."""
+OPTION_FIELDS = {
+    "model": "model",
+    "skew": "skew_ns",
+    "budget": "budget_s",
+    "never": "never",
+    "inevitable": "inevitable",
+    "causality": "causality",
+    "monitors": "monitors",
+}
+"""The field of `Options` that a keyword sets."""
+
+
+class Settings(TypedDict, total=False):
+    """The keywords of `analyze`, which describes them, and of every function that calls it."""
+
+    model: object
+    checks: Names
+    check: Names
+    expect: str | None
+    everything: bool
+    never: Names
+    inevitable: Names
+    monitors: MonitorSource | Sequence[MonitorSource]
+    format: Names
+    causality: Causality
+    skew: Duration
+    budget: Duration
+    complete: bool
+    repeats: Repeats
+    settle: Duration
+    options: Options | None
+    command: str
+    progress: whole.Progress | None
+    max_memory: str | int
+    engine: str
+    scratch: str | os.PathLike[str]
+    horizon: int
+
+
+@overload
+def analyze(source: Source | Execution, **settings: Unpack[Settings]) -> Result: ...
+@overload
+def analyze(*, trace: Source | Execution, **settings: Unpack[Settings]) -> Result: ...
+def analyze(source: Source | Execution | None = None, **settings: Any) -> Result:
+    """Checks one run. A violation is part of the result, never an exception.
+
+    Parameters
+    ----------
+    source: a path or the name of a sample; the logs of one run, as paths, a folder or a glob; a `Trace` or an
+        `Execution`; a pandas or Arrow table of events or of operations; or a list of operations
+        ``(client, f, key, value, start, end)``, see `Operation`. The keyword ``trace`` means the same.
+    model: what the operations act on: ``"kv"``, ``"register:initial=0"``, or your own class or object with `init`
+        and `step` (docs/reference/models.md). Default: what the run declares, or else inferred from the operations.
+    checks: one or more names or globs. These checks decide. Default: those that the run claims, or else the defaults.
+    check: the same, as the command line spells it.
+    expect: a consistency model or an isolation level to require: ``"causal"``, ``"serializable"``.
+    everything: also run optional and expensive checks, like ``--all``.
+    never, inevitable: predicates that must be false in every global state, or become true in every ordering.
+    monitors: your own rules and specifications, or the files that define them (docs/guides/monitors.md).
+    format: a format's name or a mapping's path, like ``--from``. Default: detected from the content.
+    causality: what orders operations for the causal checks: ``"sessions"`` (default), ``"messages"`` or ``"both"``.
+    skew: the maximum clock skew, as ``"5ms"``, a timedelta, or seconds. Default: 0.
+    budget: how much work each search may do, as the time that it usually takes. Default: 60 s.
+    complete: declares that no event is missing.
+    repeats: whether identical lines are separate events (``"keep"``) or duplicates (``"drop"``).
+    settle: how long the run was left idle at its end.
+    options: several of these settings as one `Options` value. Keywords override it.
+    command: stored in the result, as the command that produced it.
+    progress: called before each check with its name, the number of checks done, and their total.
+    max_memory: a run that is estimated to need more, such as ``"2GB"`` or a number of bytes, is checked in parts.
+        Default: what the machine allows. The result's `execution` is then one of the parts.
+    engine: ``"dask"`` shares the parts of such a run among workers. It takes the same values as ``--engine``.
+    scratch: the folder in which parts are stored.
+    horizon: how many events a split by time looks back.
+
+    Raises
+    ------
+    TracekitError: TK1xx and TK2xx for files; TK301 and TK302 for an unknown check or model; TK320 for any other wrong
+        argument; TK321 for an operation that cannot be read.
+    """
+    if source is None and "trace" in settings:
+        source = settings.pop("trace")
+    keywords = cast(Settings, settings)
+    try:
+        result = _analyze(cast(Source, source), keywords)
+    except TracekitError as error:
+        error.at = KEYWORDS.get(error.at or "", error.at)
+        raise
+    # A new execution keeps the events alive, but not everything that the checks derived from them.
+    kept = result.require_execution()
+    result = replace(result, command=keywords.get("command", ""), execution=Execution(kept.trace, kept.options))
+    return Result(**vars(result))
+
+
+def _analyze(source: Source | Execution, keywords: Settings) -> RunResult:
+    _reject_result(source)
+    settings, progress = settings_of(keywords), keywords.get("progress")
+    if isinstance(source, Execution):
+        return check_whole(execution_of(source, keywords), settings, progress)
+    with Analyst(_resources(keywords), for_report=True, progress=progress or Analyst.progress) as analyst:
+        trace = trace_of(source, settings, analyst.read)
+        return analyst.check(trace, settings, _options(Options(), settings, keywords), progress)
+
+
+def _reject_result(source: object) -> None:
+    """A result iterates over the names of its checks, which must not be taken for paths."""
+    if isinstance(source, RunResult):
+        raise not_a_run(source)
+
+
+def _resources(keywords: Settings) -> Resources:
+    memory, scratch = keywords.get("max_memory"), keywords.get("scratch")
+    try:
+        memory = parse_size(memory) if isinstance(memory, str) else memory
+    except ValueError as error:
+        raise TracekitError("TK320", str(error), at="max_memory=") from None
+    return Resources(
+        memory, keywords.get("engine"), None if scratch is None else os.fspath(scratch), keywords.get("horizon")
+    )
+
+
+def _options(base: Options, settings: RunSettings, keywords: Settings) -> Options:
+    given = {field: getattr(settings.options, field) for name, field in OPTION_FIELDS.items() if name in keywords}
+    return replace(keywords.get("options") or base, **given)
+
+
+def result_of(source: Result | Source | Execution, keywords: Settings) -> Result:
+    """A result as it is, or else `analyze`. Raises TracekitError TK320 for keywords that come too late to count."""
+    if not isinstance(source, Result):
+        return analyze(source, **keywords)
+    for name in keywords:
+        raise TracekitError("TK320", "a result takes no keywords", at=f"{name}=", help="give them to tracekit.analyze")
+    return source
+
+
+def execution_of(source: Source | Execution, keywords: Settings) -> Execution:
+    """The run as the keywords describe it, not yet checked. Raises as `analyze` does."""
+    _reject_result(source)
+    settings = settings_of(keywords)
+    options = _options(source.options if isinstance(source, Execution) else Options(), settings, keywords)
+    if not isinstance(source, Execution):
+        return Execution(trace_of(source, settings), options)
+    if options == source.options and not (settings.complete or settings.repeats) and settings.settle is None:
+        return source  # with all that the caller has already derived from it
+    return Execution(trace_of(source.trace, settings), options)
+
+
+def settings_of(keywords: Settings) -> RunSettings:
+    """Python's keywords as the settings that the command line has too. Raises TracekitError for a wrong keyword."""
+    known = list(Settings.__annotations__)
+    for name in sorted(keywords.keys() - known):
+        raise TracekitError("TK320", f"there is no keyword {name}", want=", ".join(known), near=nearest(name, known))
+    causality = keywords.get("causality", Options.causality)
+    if causality not in get_args(Causality):
+        want = ", ".join(get_args(Causality))
+        raise TracekitError("TK320", "unknown kind of causality", at="causality=", found=repr(causality), want=want)
+    if keywords.get("repeats", "keep") not in get_args(Repeats):
+        found = repr(keywords["repeats"])
+        raise TracekitError("TK320", "unknown treatment of equal lines", at="repeats=", found=found, want="keep, drop")
+    monitors = keywords.get("monitors") or ()
+    return RunSettings(
+        check=patterns_of(keywords),
+        all=keywords.get("everything", False),
+        never=names(keywords.get("never")),
+        inevitable=names(keywords.get("inevitable")),
+        monitor=tuple(monitors) if isinstance(monitors, Sequence) and not isinstance(monitors, str) else (monitors,),
+        from_=names(keywords.get("format")),
+        model=_model(keywords.get("model")),
+        expect=keywords.get("expect"),
+        causality=causality,
+        skew=_seconds(keywords.get("skew", 0), "skew="),
+        budget=_seconds(keywords.get("budget", Options.budget_s), "budget="),
+        complete=keywords.get("complete", False),
+        repeats=keywords.get("repeats"),
+        settle=_seconds(keywords["settle"], "settle=") if "settle" in keywords else None,
+    )
+
+
+def patterns_of(keywords: Settings) -> tuple[str, ...]:
+    """The checks that are asked for, under either spelling."""
+    return names(keywords.get("checks")) + names(keywords.get("check"))
+
+
+def names(given: Any) -> tuple[str, ...]:
+    """One name or path, several, or None, as a tuple."""
+    several = hasattr(given, "__iter__") and not isinstance(given, str)
+    return () if given is None else tuple(map(str, given if several else [given]))
+
+
+def _model(given: object) -> str | Model | None:
+    if given is None:
+        return None
+    if isinstance(given, str):
+        parse_model(given, at="model=")
+        return given
+    return model_of(given, getattr(given, "__name__", type(given).__name__), at="model=")
+
+
+def _seconds(given: Duration, at: str) -> float:
+    given = given.total_seconds() if isinstance(given, timedelta) else given
+    try:
+        return parse_duration(given if isinstance(given, str) else f"{given}s")
+    except ValueError as error:
+        raise TracekitError("TK320", str(error), at=at, want='"5ms", a timedelta, or a number of seconds') from None

@@ -1,0 +1,77 @@
+"""A shortcut for stores that are linearizable: one order of all operations satisfies every model of sessions.
+
+The times only suggest an order. It counts if it keeps each session's order and every read returns the latest write, so
+wrong clocks can make the shortcut fail but never make it pass.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, inverse_permutation, order_by
+from tracekit.checks.consistency.findings import MAX_CERTIFIED
+from tracekit.checks.consistency.session_history import session_history
+from tracekit.execution import Execution
+from tracekit.history.operations import BEGINNING, NEVER
+from tracekit.history.sessions import INITIAL, Sessions
+
+
+def has_one_order(execution: Execution) -> bool:
+    """Whether the times lead to an order that explains all sessions. Use it through `execution.derive`. O(n log n).
+
+    Short histories are not tried, because each check certifies those in its own way.
+    """
+    sessions, operations = execution.derive(session_history).sessions, execution.operations
+    if len(sessions) <= MAX_CERTIFIED:
+        return False
+    order = linearize(sessions, operations.start[sessions.operation], operations.end[sessions.operation])
+    return order is not None and explains(sessions, order)
+
+
+def linearize(sessions: Sessions, start: Int64, end: Int64) -> Int64 | None:
+    """The entries in the order of their linearization points; None if the times allow none (Gibbons & Korach 1997).
+
+    A write and its reads form a cluster. It must be current from the earliest of their ends until the latest of their
+    starts. If those come the other way round, any time in between will do at which no other cluster must be current.
+    """
+    source, reads = sessions.source, np.flatnonzero(sessions.source >= 0)
+    end = np.where(sessions.open, NEVER, end)
+    if (start == BEGINNING).all() or (end[reads] < start[source[reads]]).any():
+        return None
+    first_end, last_start = end.copy(), start.copy()
+    np.minimum.at(first_end, source[reads], end[reads])
+    np.maximum.at(last_start, source[reads], start[reads])
+    writes = np.flatnonzero(sessions.write)
+    writes = writes[order_by(sessions.key[writes], np.minimum(first_end, last_start)[writes])]
+    key, low, high = sessions.key[writes], first_end[writes], last_start[writes]
+    lasting = np.maximum.accumulate(np.where(low < high, np.arange(len(writes)), -1))
+    before = np.append(-1, lasting[:-1])[: len(writes)]
+    emptied, initial = np.full(len(sessions.names), BEGINNING), np.flatnonzero(source == INITIAL)
+    np.maximum.at(emptied, sessions.key[initial], start[initial])
+    free_from = np.where((before >= 0) & (key[before] == key), high[before], emptied[key])
+    if (low < free_from).any():
+        return None
+    point = start.copy()
+    point[writes] = np.maximum(np.minimum(low, high), free_from)
+    point[reads] = np.maximum(start[reads], point[source[reads]])
+    # At one time, clusters take turns: first the one that was current, then those that are current only then.
+    turn = np.zeros(len(sessions), np.int64)
+    turn[writes] = 2 * (np.arange(1, len(writes) + 1) + len(writes) * (low < high))
+    turn[reads] = np.where(point[reads] == point[source[reads]], turn[source[reads]] + 1, 0)
+    return order_by(point, turn)
+
+
+def explains(sessions: Sessions, order: Int64) -> bool:
+    """Whether an order of the entries keeps session order, and each read returns the last write of its key before it.
+
+    Reads whose source is unknown constrain nothing here, as in the checks themselves.
+    """
+    entry, place = np.arange(len(sessions)), inverse_permutation(order)
+    completed = np.maximum.accumulate(np.where(sessions.open, -1, entry))[:-1]
+    if ((completed >= sessions.starts[sessions.session[1:]]) & (place[completed] > place[1:])).any():
+        return False
+    by_key = order_by(sessions.key, place)
+    key, source = sessions.key[by_key], sessions.source[by_key]
+    last = np.maximum.accumulate(np.where(sessions.write[by_key], entry, -1))
+    latest = np.where((last >= 0) & (key[last] == key), by_key[last], INITIAL)
+    return bool(((source == latest) | (source < INITIAL)).all())

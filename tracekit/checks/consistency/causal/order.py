@@ -1,0 +1,397 @@
+"""Causal order of single operations: session order, reads-from and, on request, recorded messages.
+
+The operations are numbered chain by chain. A write that never completed forms a chain of its own: session order leads
+into it but not out of it (see `tracekit.history.sessions`).
+"""
+
+from __future__ import annotations
+
+from enum import IntEnum
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tracekit.base.arrays import Int32, Int64, combine_codes, inverse_permutation, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.checks.consistency.causal.past import CausalPast, index_writes
+from tracekit.checks.consistency.digraph import narrow, topological_order
+from tracekit.checks.consistency.session_history import SessionHistory, session_history
+from tracekit.execution import Budget, Execution
+from tracekit.history.sessions import INITIAL
+from tracekit.kernels import causal
+from tracekit.kernels.engine import kernels
+
+MAX_BYTES = 4 << 30
+"""The memory limit for vector clocks, which take four bytes per write and session."""
+
+BLOCK = 1 << 16
+"""The number of operations whose recorded past is looked up at a time."""
+
+SESSIONS = Statement(Assumed.ORDER, "causality: session order and reads-from")
+
+ALL, NOBODY = causal.ALL, causal.NOBODY
+
+
+class EdgeKind(IntEnum):
+    """The kind of an edge between two chains."""
+
+    SESSION = 0
+    READ_FROM = 1
+    MESSAGE = 2
+    CONFLICT = 3
+    REPLACED = 4
+
+
+@immutable
+class Edges:
+    """Edges between nodes, in addition to those within chains.
+
+    Attributes
+    ----------
+    start, end: int32, shape (e,): nodes.
+    kind: int8, shape (e,): the `EdgeKind` of each edge.
+    read: int32, shape (e,): the read that forces a conflict edge, else -1.
+    known: int32, shape (e,): for a conflict edge, how many edges existed when it was found. Those explain it.
+    """
+
+    start: Int32
+    end: Int32
+    kind: NDArray[np.int8]
+    read: Int32
+    known: Int32
+
+    def __len__(self) -> int:
+        return len(self.start)
+
+    @classmethod
+    def of(cls, start: NDArray[Any], end: NDArray[Any], kind: EdgeKind) -> Edges:
+        """Edges of one kind."""
+        n = len(start)
+        nothing = np.full(n, -1, np.int32)
+        return cls(start.astype(np.int32), end.astype(np.int32), np.full(n, kind, np.int8), nothing, nothing)
+
+    def with_conflicts(self, conflicts: Int32) -> Edges:
+        """Appends conflict edges, shape (e, 3): from, to, read. One that starts at its read is of kind `REPLACED`."""
+        n = len(conflicts)
+        kind = np.where(conflicts[:, 0] == conflicts[:, 2], np.int8(EdgeKind.REPLACED), np.int8(EdgeKind.CONFLICT))
+        return Edges(
+            np.concatenate([self.start, conflicts[:, 0]]),
+            np.concatenate([self.end, conflicts[:, 1]]),
+            np.concatenate([self.kind, kind]),
+            np.concatenate([self.read, conflicts[:, 2]]),
+            np.concatenate([self.known, np.full(n, len(self), np.int32)]),
+        )
+
+    def __add__(self, other: Edges) -> Edges:
+        names = ("start", "end", "kind", "read", "known")
+        return Edges(*(np.concatenate([getattr(self, name), getattr(other, name)]) for name in names))
+
+
+@immutable
+class Chains:
+    """The operations as graph nodes, numbered chain by chain.
+
+    Attributes
+    ----------
+    entry: int32, shape (n,): each node's entry in the `Sessions`.
+    node: the inverse of `entry`.
+    starts: int32, shape (k + 1,): chain c has the nodes ``starts[c]:starts[c + 1]``. Open writes follow the sessions.
+    nodes: see `tracekit.kernels.causal`.
+    branches: an edge to each open write from the operation before it.
+    """
+
+    history: SessionHistory
+    entry: Int32
+    node: Int32
+    starts: Int32
+    nodes: Int32
+    branches: Edges
+
+    @property
+    def count(self) -> int:
+        """The number of chains."""
+        return len(self.starts) - 1
+
+    @property
+    def work(self) -> int:
+        """The steps that one pass over all nodes takes."""
+        return len(self.nodes) * self.count
+
+    @cached_property
+    def operation(self) -> Int64:
+        """Shape (n,): the operation of each node."""
+        return self.history.sessions.operation[self.entry].astype(np.int64)
+
+    def client(self, chain: int) -> str:
+        """The client that a chain belongs to."""
+        return self.history.client(self.operation[self.starts[chain]])
+
+    @cached_property
+    def kernels(self) -> Any:
+        """The kernels, compiled if the history is large enough."""
+        return kernels("causal", work=self.work)
+
+    @cached_property
+    def slots(self) -> int:
+        """The number of nodes that store a clock."""
+        return int(self.nodes[:, 3].max(initial=-1)) + 1
+
+    @cached_property
+    def reads(self) -> Int32:
+        """The reads whose source is known."""
+        return narrow(np.flatnonzero(self.nodes[:, 2] >= INITIAL))
+
+    @cached_property
+    def writes(self) -> Int32:
+        """The nodes that write."""
+        return narrow(np.flatnonzero(self.history.sessions.write[self.entry]))
+
+    @cached_property
+    def writes_by_key(self) -> tuple[Int32, Int32, Int32]:
+        """The arrays `key_groups`, `groups` and `members` of `tracekit.kernels.causal`."""
+        keys = len(self.history.sessions.names)
+        order, key_groups, groups = index_writes(self.writes, self.nodes[self.writes, 1], self.nodes[:, 0], keys)
+        return key_groups, groups, self.writes[order]
+
+    @property
+    def readers(self) -> list[int]:
+        """Chains that have reads."""
+        return [int(chain) for chain in unique(self.nodes[self.reads, 0])]
+
+    @cached_property
+    def as_recorded(self) -> Int64:
+        """The nodes in the order of their first events. Without times, the chains are interleaved evenly."""
+        if self.history.operations.real_time.column is not None:
+            return order_by(self.operation)
+        chain = self.nodes[:, 0]
+        return order_by(((np.arange(len(chain)) - self.starts[chain]) << 31) // np.diff(self.starts)[chain])
+
+    def with_chain_edges(self, start: Int32, end: Int32) -> tuple[Int32, Int32]:
+        """Adds an edge from each node to the next one of its chain."""
+        inner = narrow(np.flatnonzero(self.nodes[1:, 0] == self.nodes[:-1, 0]))
+        return np.append(inner, start), np.append(inner + 1, end)
+
+    def find_cycle(self, edges: Edges) -> tuple[Int32, Int32]:
+        """Where each chain stops if it follows the edges, and the node that it waits for; -1 if it reaches its end."""
+        cursor, waits = np.empty((2, self.count), np.int32)
+        no_clocks, incoming = np.empty((self.slots, 0), np.int32), lists(edges, len(self.nodes))
+        self.kernels.clocks(self.starts[:-1], self.starts[1:], self.nodes, *incoming, no_clocks, cursor, waits, NOBODY)
+        return cursor, waits
+
+    def span(self, chain: int) -> tuple[int, int]:
+        """The first node of a chain, and the one after its last."""
+        return int(self.starts[chain]), int(self.starts[chain + 1])
+
+    @cached_property
+    def read_from(self) -> Edges:
+        """The edges from each write to its reads."""
+        reads = np.flatnonzero(self.nodes[:, 2] >= 0)
+        return Edges.of(self.nodes[reads, 2], reads, EdgeKind.READ_FROM)
+
+    def too_large(self) -> Statement | None:
+        """The reason if the clocks would not fit in memory, else None."""
+        size = 4 * self.slots * self.count
+        if size <= MAX_BYTES:
+            return None
+        why = (
+            f"vector clocks for {self.slots:,} operations in {self.count:,} sessions need {size / 2**30:.0f} GiB of "
+            "memory"
+        )
+        return Statement(Why.MEMORY, why)
+
+
+def chains_of(execution: Execution) -> Chains:
+    """The chains of an execution's sessions. Use it through `execution.derive`. O(n log n)."""
+    history = execution.derive(session_history)
+    return chains_with_clocks(history, np.zeros(len(history.sessions), np.bool_))
+
+
+def chains_with_clocks(history: SessionHistory, clocked: NDArray[np.bool_]) -> Chains:
+    """Builds the chains. Writes and the `clocked` entries store their clocks, so edges can start at them."""
+    sessions = history.sessions
+    n, count = len(sessions), sessions.count
+    last = np.zeros(n, np.bool_)
+    last[sessions.starts[1:] - 1] = n > 0
+    branch = np.flatnonzero(sessions.open & ~last)
+    chain = sessions.session.copy()
+    chain[branch] = count + np.arange(len(branch))
+    entry = order_by(chain).astype(np.int32) if len(branch) else np.arange(n, dtype=np.int32)
+    # If all of a session's operations are open writes that branch off, its chain is empty.
+    starts = np.zeros(count + len(branch) + 1, np.int32)
+    np.cumsum(np.bincount(chain, minlength=len(starts) - 1), out=starts[1:])
+    node = inverse_permutation(entry).astype(np.int32)
+    nodes = np.empty((n, 4), np.int32)
+    nodes[:, 0], nodes[:, 1] = chain[entry], sessions.key[entry]
+    source = sessions.source[entry]
+    nodes[:, 2] = np.where(source >= 0, node[np.maximum(source, 0)], source) if n else source
+    has_clock = sessions.write[entry] | clocked[entry]
+    # Causal memory needs the past of each session's last operation.
+    has_clock[starts[1:][np.diff(starts) > 0] - 1] = True
+    # An open write that branches off follows the last completed operation of its session.
+    answered = np.where(~(sessions.open & ~last), np.arange(n), -1)
+    before = np.maximum.accumulate(answered)[branch] if n else branch
+    inside = before >= sessions.starts[sessions.session[branch]]
+    branches = Edges.of(node[before[inside]], node[branch[inside]], EdgeKind.SESSION)
+    has_clock[branches.start] = True
+    nodes[:, 3] = np.where(has_clock, np.cumsum(has_clock) - 1, -1)
+    return Chains(history, entry, node, starts, nodes, branches)
+
+
+@immutable
+class CausalOrder:
+    """Causal order, and the order of writes that the reads add to it.
+
+    Attributes
+    ----------
+    extra: the edges other than chain and reads-from edges.
+    reader: ALL if reads-from edges count, else NOBODY.
+    words: the assumption that says where the order comes from.
+    doubt: set if recorded messages may order more than is known.
+    """
+
+    chains: Chains
+    extra: Edges
+    reader: int
+    words: Statement
+    doubt: Statement | None = None
+
+    @cached_property
+    def edges(self) -> Edges:
+        """All edges between chains."""
+        return self.extra + self.chains.read_from if self.reader == ALL else self.extra
+
+    @cached_property
+    def past(self) -> CausalPast | None:
+        """The past of every node; None if some operations precede themselves."""
+        nodes, edges = self.chains.nodes, self.chains.with_chain_edges(self.edges.start, self.edges.end)
+        order = topological_order(*edges, self.chains.as_recorded)
+        reads = self.chains.reads
+        if order is None:
+            return None
+        return CausalPast(order, edges, nodes[:, 0], (reads, nodes[reads, 1], nodes[reads, 2]))
+
+    @cached_property
+    def conflicts(self) -> tuple[Int32, Statement | None]:
+        """The relation CF of Bouajjani et al. (POPL 2017), and why it may be incomplete. O(n k).
+
+        Each row is a write, the write that a read returned although it knew the first, or -1, and that read.
+        """
+        chains, budget = self.chains, Budget(self.chains.history.execution.options.budget_s)
+        assert self.past is not None, "causal order has no cycle"
+        keys = len(chains.history.sessions.names)
+        conflicts = self.past.conflicts(chains.writes, chains.nodes[chains.writes, 1], keys, budget)
+        write, read = chains.writes[conflicts.write], chains.reads[conflicts.read]
+        return np.stack([write, chains.nodes[read, 2], read], axis=1), conflicts.reason
+
+    @cached_property
+    def converges(self) -> bool:
+        """Whether one order of all writes extends causal order and the conflicts."""
+        write, source, _ = self.conflicts[0].T
+        if (source < 0).any():
+            return False
+        start, end = np.append(self.edges.start, write), np.append(self.edges.end, source)
+        return topological_order(*self.chains.with_chain_edges(start, end), self.chains.as_recorded) is not None
+
+    def overwritten(self) -> Int32:
+        """int32, shape (n,): for each read, a write in its past that overwrote the value it returned, or -1.
+
+        Such a write conflicts with the one that was read, and follows it. Of several, this is that of the first chain.
+        """
+        nodes = self.chains.nodes
+        culprit = np.full(len(nodes), -1, np.int32)
+        if self.converges:
+            return culprit
+        assert self.past is not None, "causal order has no cycle"
+        conflicts = self.conflicts[0]
+        wrong = conflicts[(conflicts[:, 1] < 0) | self.past.precedes(conflicts[:, 1], conflicts[:, 0])]
+        wrong = wrong[order_by(-wrong[:, 0])]
+        # For the initial value, the chain's first write shows most clearly what was missed.
+        missed, writes = wrong[:, 1] < 0, self.chains.writes
+        if missed.any():
+            code = combine_codes(nodes[:, 0], nodes[:, 1])
+            codes, first = np.unique(code[writes], return_index=True)
+            wrong[missed, 0] = writes[first[np.searchsorted(codes, code[wrong[missed, 0]])]]
+        culprit[wrong[:, 2]] = wrong[:, 0]
+        return culprit
+
+
+def causal_order_of(execution: Execution) -> CausalOrder:
+    """Computes causal order as ``options.causality`` defines it. Use it through `execution.derive`.
+
+    sessions: session order and reads-from.
+    both: also recorded happens-before, from one operation's completion to another's invocation.
+    messages: recorded happens-before alone, so a read need not follow its write.
+    """
+    causality = execution.options.causality
+    chains = execution.derive(chains_of)
+    words, doubt = SESSIONS, None
+    extra = chains.branches
+    if causality != "sessions":
+        messages, doubt = _message_edges(execution, chains)
+        clocked = np.zeros(len(chains.nodes), np.bool_)
+        clocked[chains.entry[messages.start]] = True
+        chains = chains_with_clocks(chains.history, clocked)
+        extra = chains.branches + messages
+        what = "session order, reads-from and recorded messages" if causality == "both" else "recorded messages alone"
+        words = Statement(Assumed.ORDER, f"causality: {what} ({len(messages)} edges between sessions)")
+    reader = NOBODY if causality == "messages" else ALL
+    return CausalOrder(chains, extra, reader, words, doubt)
+
+
+def lists(edges: Edges, n: int) -> tuple[Int32, Int32]:
+    """Converts edges into a linked list of incoming edges for each of n nodes, for the kernels."""
+    order = order_by(edges.end)
+    end = edges.end[order]
+    heads = np.full(n, -1, np.int32)
+    linked = np.full((len(edges), 2), -1, np.int32)
+    linked[:, 0] = edges.start[order]
+    if len(edges):
+        same = np.flatnonzero(end[1:] == end[:-1])
+        linked[same, 1] = same + 1
+        first = np.flatnonzero(np.diff(end, prepend=-1))
+        heads[end[first]] = first
+    return heads, linked
+
+
+def _message_edges(execution: Execution, chains: Chains) -> tuple[Edges, Statement | None]:
+    """Edges from each operation to those whose invocation its completion happens before.
+
+    For each session, the last completed operation is enough, and only if it is newer than the one that the previous
+    operation knew. An open write has no completion, so no edge starts there.
+    """
+    operations, hb, sessions = execution.operations, execution.happens_before, chains.history.sessions
+    operation = chains.operation
+    invoke = operations.invoke[operation]
+    # Only sessions count, because the chain of an open write has no completion.
+    chain_of = {int(p): c for c, p in enumerate(sessions.process)}
+    receive = np.where(invoke >= 0, hb.last_receive[invoke], -1)
+    changed = receive >= 0
+    follows = chains.nodes[1:, 0] == chains.nodes[:-1, 0]
+    changed[1:] &= ~(follows & (receive[1:] == receive[:-1]))
+    starts, ends = [], []
+    asking = np.flatnonzero(changed)
+    index = hb.program.index
+    for low in range(0, len(asking), BLOCK):
+        nodes = asking[low : low + BLOCK]
+        frontier = hb.frontiers(invoke[nodes])
+        for process, chain in chain_of.items():
+            first, end = chains.span(chain)
+            own = np.arange(first, end)
+            completed = own[~sessions.open[chains.entry[first:end]]]
+            done = index[operations.completion[operation[completed]]]
+            count = np.searchsorted(done, frontier[:, process])
+            some = np.flatnonzero((count > 0) & (chains.nodes[nodes, 0] != chain))
+            start, end_node = completed[count[some] - 1], nodes[some]
+            grown = np.ones(len(some), np.bool_)
+            grown[1:] = (start[1:] != start[:-1]) | (chains.nodes[end_node[1:], 0] != chains.nodes[end_node[:-1], 0])
+            starts.append(start[grown])
+            ends.append(end_node[grown])
+    unordered = len(hb.unordered)
+    why = f"the predecessors of {unordered} events are not known, so causal order may be incomplete"
+    doubt = Statement(Why.ORDER_UNKNOWN, why) if unordered else None
+    if not starts:
+        return Edges.of(np.empty(0, np.int32), np.empty(0, np.int32), EdgeKind.MESSAGE), doubt
+    return Edges.of(np.concatenate(starts), np.concatenate(ends), EdgeKind.MESSAGE), doubt

@@ -1,0 +1,51 @@
+"""Registers a check of client operations, and applies what all of them share: gaps, clocks and caveats."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial, wraps
+from typing import TYPE_CHECKING, Any
+
+from tracekit.base.statements import Why, has_code
+from tracekit.checks.consistency.caveats import add_caveats
+from tracekit.checks.consistency.corrected_clocks import judge_with_corrected_clocks
+from tracekit.checks.consistency.doubts import allow_for_gaps
+from tracekit.checks.consistency.history import transactional
+from tracekit.checks.rules.check import check
+from tracekit.execution import Execution, Interrupted, Options
+from tracekit.results import CheckResult, Verdict
+
+if TYPE_CHECKING:
+    from tracekit.checks.rules.check import CheckFunction
+
+
+def client_check(
+    name: str, applies: Callable[[Execution], bool], **more: Any
+) -> Callable[[CheckFunction], CheckFunction]:
+    """Registers a check of client operations, whose violations are then weighed against the gaps.
+
+    more: passed on to `Check`.
+    """
+
+    def fits(execution: Execution) -> bool:
+        """Checks of single operations do not apply to transactions, whose writes they would not see."""
+        return (applies is transactional or not transactional(execution)) and applies(execution)
+
+    def register(function: CheckFunction) -> CheckFunction:
+        @wraps(function)
+        def judge(execution: Execution, options: Options) -> CheckResult:
+            result = _judge(function, execution, options)
+            if result.verdict is Verdict.UNKNOWN and has_code(result.reasons, Why.CLOCKS_DIFFER):
+                result = judge_with_corrected_clocks(execution, options, result, partial(_judge, function))
+            return add_caveats(execution, result)
+
+        return check(name, applies=fits, **more)(judge)
+
+    return register
+
+
+def _judge(function: CheckFunction, execution: Execution, options: Options) -> CheckResult:
+    try:
+        return allow_for_gaps(execution, options, function(execution, options), function)
+    except Interrupted as stopped:
+        raise Interrupted(allow_for_gaps(execution, options, stopped.result, function)) from None

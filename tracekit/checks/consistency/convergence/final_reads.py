@@ -1,0 +1,183 @@
+"""Final reads: what each replica returns for each key after the last write of that key."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+import orjson
+
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.checks.consistency.session_history import SessionHistory
+from tracekit.history.operations import BEGINNING, NEVER, Outcome
+from tracekit.history.sessions import READS, UNWRITTEN
+
+SETTLE = "settle_ns"
+
+
+@immutable
+class FinalReads:
+    """The reads that began after every write of their key, sorted by key, replica and time.
+
+    Attributes
+    ----------
+    entry, key, replica: shape (r,). The entry is that of the `Sessions`.
+    value: shape (r,): the code of the value, or 0 for the initial one.
+    unwritten: shape (r,): whether nobody wrote that value to the key.
+    rest: shape (r,): whether all writes of all keys had finished.
+    names: the names of the replicas.
+    last_write: shape (keys,): the last write operation of each key, or -1.
+    judged: shape (keys,): keys that were written, and only by operations that can be understood.
+    certain: shape (keys,): keys that have lost their initial value, because a write completed and none restores it.
+    unclear: the operations because of which some key is not judged.
+    """
+
+    entry: Int64
+    key: Int64
+    replica: Int64
+    value: Int64
+    unwritten: Bool
+    rest: Bool
+    names: list[str]
+    last_write: Int64
+    judged: Bool
+    certain: Bool
+    unclear: Int64
+
+    def replica_counts(self) -> Int64:
+        """Shape (keys,): how many replicas have final reads of each key."""
+        pair = unique(self.key * (len(self.names) + 1) + self.replica) // (len(self.names) + 1)
+        return np.bincount(pair, minlength=len(self.judged))
+
+    def latest(self) -> FinalReads:
+        """Keeps only each replica's last read of each key."""
+        last = np.ones(len(self.entry), np.bool_)
+        last[:-1] = (self.key[1:] != self.key[:-1]) | (self.replica[1:] != self.replica[:-1])
+        return self._of(last)
+
+    def at_rest(self) -> FinalReads:
+        """Keeps only the reads that began after all writes of all keys had finished."""
+        return self._of(self.rest)
+
+    def _of(self, chosen: Bool) -> FinalReads:
+        names = ("entry", "key", "replica", "value", "unwritten", "rest")
+        return replace(self, **{name: getattr(self, name)[chosen] for name in names})
+
+    def disagreeing(self) -> list[int]:
+        """Keys whose reads differ, return the initial value despite a completed write, or return an unwritten value."""
+        low, high = (np.full(len(self.judged), filler) for filler in (NEVER, -1))
+        np.minimum.at(low, self.key, self.value)
+        np.maximum.at(high, self.key, self.value)
+        lost, unwritten = np.zeros((2, len(self.judged)), np.bool_)
+        lost[self.key[self.value == 0]] = True
+        unwritten[self.key[self.unwritten]] = True
+        keys: list[int] = np.flatnonzero((high >= 0) & ((low != high) | (lost & self.certain) | unwritten)).tolist()
+        return keys
+
+
+def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
+    """The reads that began more than `settle` after the last write of their key finished. O(n log n).
+
+    Every operation other than a read counts as a write. For a write that never completed, its invocation counts.
+    """
+    sessions, operations = history.sessions, history.operations
+    keys = len(sessions.names)
+    key_of, (writing, unclear) = history.operations.keys[0], _find_writes(history)
+    ends = np.where(operations.outcome == Outcome.OK, operations.end, operations.start)
+    writes = np.flatnonzero(writing)
+    answered, over = operations.outcome[writes] == Outcome.OK, ends[writes]
+    order = writes[order_by(key_of[writes], over)]
+    last_write = np.full(keys, -1)
+    last_write[key_of[order]] = order
+    finished = np.full(keys, BEGINNING - 1)
+    np.maximum.at(finished, key_of[writes], over)
+    certain = np.zeros(keys, np.bool_)
+    certain[key_of[writes[answered]]] = True
+    certain[sessions.key[sessions.write & isin(sessions.value, sessions.initial)]] = False
+    certain[sessions.unclear_keys] = False  # The updates may add up to the initial value.
+    judged = (last_write >= 0) & (np.bincount(sessions.key, minlength=keys) > 0)
+    judged[key_of[unclear]] = False
+    keyless = None in sessions.names and keys > 1
+    if keyless and (key_of[unclear] == sessions.names.index(None)).any():
+        judged[:] = False  # An operation without a key may affect any key.
+    reads = np.flatnonzero(~sessions.write & judged[sessions.key])
+    key, begun = sessions.key[reads].astype(np.int64), operations.start[sessions.operation[reads]]
+    margin = settle + skew
+    late = np.flatnonzero((begun > finished[key]) & (begun != BEGINNING))
+    late = late[begun[late] - margin > finished[key[late]]]
+    reads, key, begun = reads[late], key[late], begun[late]
+    replica, names = _replicas(history, reads)
+    at = order_by(key, replica, begun, reads)
+    value = np.where(isin(sessions.value[reads], sessions.initial), 0, sessions.value[reads])
+    value = _normalize_sets(history, reads, value)
+    unwritten = sessions.source[reads] == UNWRITTEN
+    rest = begun - margin > ends[writing].max(initial=BEGINNING)
+    return FinalReads(
+        reads[at], key[at], replica[at], value[at], unwritten[at], rest[at], names, last_write, judged, certain, unclear
+    )
+
+
+def _find_writes(history: SessionHistory) -> tuple[Bool, Int64]:
+    """The operations that may have changed something, including unread ones, and those that cannot be understood."""
+    operations = history.operations
+    f, happened = operations.f, operations.outcome != Outcome.FAIL
+    if f is None or f.texts is None:
+        return np.zeros(len(operations), np.bool_), np.arange(len(operations))
+    table = np.array([text not in READS for text in f.texts.to_pylist()] + [False], np.bool_)
+    writes: Bool = table[np.where(f.present, f.values, len(table) - 1)] & happened
+    return writes, np.flatnonzero(operations.doubtful | (happened & ~f.present))
+
+
+def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int64:
+    """Gives lists with the same members the same code, for keys that are sets because `add` was called on them.
+
+    A recorder may list the members of a set in any order.
+    """
+    sessions, operations = history.sessions, history.operations
+    f, answers = operations.f, operations.returned
+    if f is None or f.texts is None or answers is None or answers.texts is None:
+        return value
+    adds = np.flatnonzero(f.values == f.code("add")) if "add" in f.texts.to_pylist() else np.empty(0, np.int64)
+    of_sets = np.flatnonzero(isin(sessions.key[reads], history.operations.keys[0][adds]) & (value > 0))
+    out, same = value.copy(), dict[str, int]()
+    _, first, back = np.unique(value[of_sets], return_index=True, return_inverse=True)
+    codes = [
+        same.setdefault(_sorted_members(str(answers.at(int(sessions.operation[reads[at]])))), int(value[at]))
+        for at in of_sets[first].tolist()
+    ]
+    out[of_sets] = np.array(codes, np.int64)[back]
+    return out
+
+
+def _sorted_members(text: str) -> str:
+    try:
+        members = orjson.loads(text)
+    except ValueError:
+        return text
+    if not isinstance(members, list):
+        return text
+    return "[" + ",".join(sorted(orjson.dumps(m, option=orjson.OPT_SORT_KEYS).decode() for m in members)) + "]"
+
+
+def count_replicas(history: SessionHistory) -> int:
+    """The number of replicas that responded, or the number of clients if replicas are not recorded."""
+    trace = history.execution.trace
+    server = trace.get("replica.server")
+    if server is not None and server.texts is not None:
+        return len(unique(server.values[server.present]))
+    return len(unique(history.operations.process))
+
+
+def _replicas(history: SessionHistory, reads: Int64) -> tuple[Int64, list[str]]:
+    """The replica that served each read, and the replicas' names. If none is recorded, each client has its own."""
+    sessions, trace = history.sessions, history.execution.trace
+    replica = sessions.process[sessions.session[reads]].astype(np.int64)
+    names = list(trace.processes)
+    server = trace.get("replica.server")
+    if server is not None and server.texts is not None:
+        rows = history.operations.completion[sessions.operation[reads]]
+        recorded = server.present[rows]
+        replica = np.where(recorded, len(names) + np.where(recorded, server.values[rows], 0), replica)
+        names += server.texts.to_pylist()
+    return replica, names

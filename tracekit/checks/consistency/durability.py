@@ -1,0 +1,329 @@
+"""Durability: every acknowledged update of a set, counter or queue is there in the end, however late it arrives.
+
+Jepsen's workloads set-full, broadcast, g-set and g-counter promise this. Only final reads are judged: those that the
+recording marks as final, or else the one that began last. The workload total-queue promises the same of a queue that is
+drained.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import cached_property
+from itertools import filterfalse
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, union, unique
+from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.words import count, listed
+from tracekit.checks.consistency.client_check import client_check
+from tracekit.checks.consistency.examined import why_no_real_time, why_no_response
+from tracekit.checks.consistency.findings import Broken, broken_by
+from tracekit.checks.consistency.history import GIVE_SKEW, either, history_of
+from tracekit.checks.consistency.initial import assumed_empty
+from tracekit.checks.consistency.subhistories import Subhistories, each_key, split_by_key
+from tracekit.execution import Budget, Execution, Options
+from tracekit.history.models import ABSENT, UNANSWERED, why_none
+from tracekit.history.operations import BEGINNING, NEVER
+from tracekit.results import CheckResult
+from tracekit.trace.columns import Column
+
+FINAL = "final?"
+"""The field that marks reads made after everything should have arrived."""
+
+MAX_SUMS = 100_000
+"""If a counter has more possible sums than this, any number between the smallest and the largest is accepted."""
+
+STEPS_PER_READ, STEPS_PER_ELEMENT = 2000, 10
+"""The budget steps charged for each final read, and for each element that is handled in Python."""
+
+MAX_LISTED = 20
+"""How many reasons are listed."""
+
+
+def converging(execution: Execution) -> bool:
+    """Whether the recording or the workload says that a set or counter only has to converge."""
+    if execution.workload:
+        return execution.workload.promises == "consistency.durability"
+    f, final = execution.trace.get("f"), execution.trace.get(FINAL)
+    if final is None and (f is None or f.texts is None or "broadcast" not in f.texts.to_pylist()):
+        return False
+    choice = execution.derive(history_of).choice
+    return choice is not None and choice.model.name in ("set", "counter")
+
+
+def _why_not(execution: Execution) -> str:
+    if not len(execution.operations):
+        return ""
+    return f"it needs reads that are marked {FINAL} on a set or a counter, or --model set-full or --model total-queue"
+
+
+@client_check("consistency.durability", converging, columns=("f", "value"), why_not=_why_not)
+def durability(execution: Execution, options: Options) -> CheckResult:
+    """Every acknowledged update is present in the final reads."""
+    history = execution.derive(history_of)
+    if history.choice is None:
+        return CheckResult(reasons=(history.undeclared or why_none(history.operations)[0],))
+    subhistories = split_by_key(history)
+    if len(unclear := np.append(subhistories.actions.malformed, subhistories.actions.lost)):
+        some, first = count(len(unclear), "operation"), history.event(unclear.min())
+        why = f"{some} that the model {history.model.name} cannot read (first: {first})"
+        return CheckResult(reasons=(Statement(Why.UNSUPPORTED, why),))
+    if history.model.name == "bag":
+        broken, result = _drains(subhistories)
+    else:
+        broken, result = _final_reads(subhistories, execution.trace.get(FINAL), Budget(options.budget_s))
+    if not broken and not result.reasons and (why_vacuous := _why_vacuous(subhistories)):
+        result = replace(result, reasons=(why_vacuous,))
+    budget = Budget(options.budget_s)
+    return replace(
+        result,
+        violations=tuple(one.describe(budget) for one in broken[: options.listed]),
+        violations_total=len(broken),
+        rests_on=(history.choice.text, *result.rests_on, *assumed_empty(history.choice)),
+    )
+
+
+def _why_vacuous(subhistories: Subhistories) -> Statement | None:
+    """The reason if no element could have been lost. A counter's final read can be wrong even without updates."""
+    calls, history = subhistories.calls, subhistories.history
+    names, answered = np.array(calls.functions)[calls.function], calls.answered != UNANSWERED
+    if history.model.name == "counter" or (answered & isin(names, ("add", "enqueue"))).any():
+        return why_no_real_time(history.operations)
+    if np.count_nonzero(answered & (calls.answered != ABSENT)) > 1:
+        return None
+    return why_no_response(history.operations, "no update was acknowledged, so none could have been lost")
+
+
+def _final_reads(subhistories: Subhistories, final: Column | None, budget: Budget) -> tuple[list[Broken], CheckResult]:
+    history = subhistories.history
+    broken, compared, left, unproven = list[Broken](), 0, 0, False
+    for _, part in each_key(subhistories):
+        reads = np.flatnonzero(_are(part, "read") & (part.calls.answered != UNANSWERED))
+        if final is None:
+            reads = reads[order_by(part.actions.start[reads])][-1:]
+        else:
+            reads = reads[final.present[history.operations.completion[part.actions.operation[reads]]]]
+        if not len(reads):
+            continue
+        judge = _Counter(part, budget) if history.model.name == "counter" else _Set(part, reads, budget)
+        for read in reads.tolist():
+            if budget.left < 0:
+                left += 1
+                continue
+            budget.take(STEPS_PER_READ + len(part.key))
+            compared += 1
+            if (violation := judge.violation(_allow_for_skew(part, read), read)) is not None:
+                broken.append(violation)
+            elif history.skew is None:
+                unproven = unproven or judge.violation(part, read) is not None
+    which = "the read that started last" if final is None else "those that are marked final"
+    reasons, tried = [], []
+    if left:
+        reasons.append(budget.spent.reworded(f"{count(left, 'final read')} not checked: {budget.spent}"))
+        tried.append(f"--check consistency.durability --budget {max(10 * budget.seconds, 600):g}s")
+    elif not compared:
+        why = "no final read succeeded; read once more after all updates have propagated"
+        reasons.append(Statement(Why.NOT_SETTLED, why))
+    if unproven:
+        why = f"a final read may have started before the update that it misses ({history.operations.real_time.text})"
+        reasons.append(Statement(Why.CLOCKS_DIFFER, why))
+        tried.append(GIVE_SKEW)
+    return broken, CheckResult(
+        examined={"final reads": compared} if compared else {},
+        reasons=tuple(reasons),
+        tried=tuple(tried),
+        rests_on=(Statement(Assumed.CONVENTION, f"final reads: {which}"),),
+    )
+
+
+def _are(subhistories: Subhistories, name: str) -> Bool:
+    """Which operations call a function."""
+    calls = subhistories.calls
+    return isin(calls.function, [n for n, f in enumerate(calls.functions) if f == name])
+
+
+def _allow_for_skew(subhistories: Subhistories, entry: int) -> Subhistories:
+    """Widens the operations of all other clients by the skew, so that they can be compared with one operation."""
+    a, skew, process = subhistories.actions, subhistories.history.skew, subhistories.history.operations.process
+    if skew == 0:
+        return subhistories
+    own = process[a.operation] == process[a.operation[entry]]
+    start = BEGINNING if skew is None else np.maximum(a.start, BEGINNING + skew) - skew
+    end = NEVER if skew is None else np.minimum(a.end, NEVER - skew) + skew
+    return replace(subhistories, actions=replace(a, start=np.where(own, a.start, start), end=np.where(own, a.end, end)))
+
+
+def _drains(subhistories: Subhistories) -> tuple[list[Broken], CheckResult]:
+    outcomes = [one for _, part in each_key(subhistories) for one in _queue(part)]
+    reasons = tuple(one for one in outcomes if isinstance(one, Statement))[:MAX_LISTED]
+    examined = {"operations": len(unique(subhistories.actions.operation))}
+    return [one for one in outcomes if isinstance(one, Broken)], CheckResult(examined=examined, reasons=reasons)
+
+
+def _queue(subhistories: Subhistories) -> Iterator[Broken | Statement]:
+    """Finds elements that were dequeued but never enqueued, or never dequeued. A statement is a reason for UNKNOWN."""
+    a, calls, history = subhistories.actions, subhistories.calls, subhistories.history
+    names, unanswered = np.array(calls.functions)[calls.function], calls.answered == UNANSWERED
+    put, took = names == "enqueue", isin(names, ("dequeue", "receive"))
+    got = took & ~unanswered & (calls.answered != ABSENT)
+    for entry in np.flatnonzero(got & ~isin(calls.answered, calls.given[put])).tolist():
+        who, element = history.client(a.operation[entry]), calls.values.text(int(calls.answered[entry]))
+        yield broken_by(
+            subhistories, "never-inserted", f"{who} dequeued {element}, but nobody had enqueued it.", [entry]
+        )
+    left, missing = Counter(calls.answered[got].tolist()), []
+    for entry in sorted(np.flatnonzero(put & ~unanswered).tolist(), key=a.end.item):
+        left[code := calls.given.item(entry)] -= 1
+        missing += [entry] if left[code] < 0 else []
+    f = history.operations.f
+    assert f is not None, "the check needs the column"
+    drains = np.flatnonzero((f.values[a.operation] == f.code("drain")) & ~unanswered).tolist()
+    last = max(drains, key=a.start.item, default=-1)
+    ended = _allow_for_skew(subhistories, last).actions.end if drains else a.end
+    lost = [entry for entry in missing if drains and ended[entry] < a.start[last]]
+    excused = len(lost) if (unanswered & (names == "drain")).any() else int((took & unanswered).sum())
+    texts = [calls.values.text(calls.given.item(entry)) for entry in lost or missing]
+    clause = f"{count(len(texts), 'acknowledged element')} ({_some(texts)}) never came out" if texts else ""
+    if len(lost) > excused:
+        text = f"{history.client(a.operation[last])} drained the queue, but {clause}."
+        text += f" Dequeues without a response explain at most {excused}." if excused else ""
+        yield broken_by(
+            subhistories, "lost-elements", text, [*lost[:4], last], breaks=last, facts={"elements": texts[:100]}
+        )
+    elif lost:
+        yield Statement(Why.AMBIGUOUS, f"{clause}. A dequeue or a drain without a response may explain it")
+    elif missing:
+        yield Statement(
+            Why.NOT_SETTLED, f"{clause}. Nobody drained the queue afterward, so end the run with a `drain` call"
+        )
+
+
+def _some(texts: list[str]) -> str:
+    return listed(texts if len(texts) < 5 else [*texts[:4], f"{len(texts) - 4} more"])
+
+
+class _Set:
+    """Judges the final reads of one set.
+
+    Attributes
+    ----------
+    reads: the final reads.
+    added: the first operation that added each element, unless some operation removes it.
+    """
+
+    def __init__(self, subhistories: Subhistories, reads: Int64, budget: Budget) -> None:
+        self.subhistories, self.reads, self.budget, calls = subhistories, reads, budget, subhistories.calls
+        removed = set(calls.given[_are(subhistories, "remove")].tolist())
+        adds = np.flatnonzero(_are(subhistories, "add"))[::-1]
+        pairs = zip(calls.given[adds].tolist(), adds.tolist(), strict=True)
+        self.added = {calls.values.text(code): entry for code, entry in pairs if code not in removed}
+        self._absent: dict[int, list[str]] = {}
+
+    def absent_from(self, read: int) -> list[str]:
+        """The added elements that a read lacks. Reads with the same result share the work."""
+        calls = self.subhistories.calls
+        code = int(calls.answered[read])
+        if code not in self._absent:
+            self.budget.take(STEPS_PER_ELEMENT * len(self.added))
+            self._absent[code] = list(filterfalse(set(calls.values.members(code)).__contains__, self.added))
+        return self._absent[code]
+
+    @cached_property
+    def readers(self) -> dict[str, Int64]:
+        """For each element that some final read lacks, the reads that returned it. Each read is parsed once."""
+        calls, readers = self.subhistories.calls, defaultdict[str, list[int]](list)
+        absent = set[str]().union(*map(self.absent_from, self.reads.tolist()))
+        for read in np.flatnonzero(_are(self.subhistories, "read") & (calls.answered != UNANSWERED)).tolist():
+            for element in absent.intersection(calls.values.members(int(calls.answered[read]))):
+                readers[element].append(read)
+        return {element: np.array(reads) for element, reads in readers.items()}
+
+    def last_seen(self, element: str, chosen: Bool) -> list[int]:
+        """The last of the chosen operations that is a read of an absent element, if there is one."""
+        if element not in self.readers:
+            return []
+        reads = self.readers[element]
+        self.budget.take(10 * STEPS_PER_ELEMENT + len(reads) // 10)
+        last: list[int] = reads[chosen[reads]][-1:].tolist()
+        return last
+
+    def violation(self, subhistories: Subhistories, read: int) -> Broken | None:
+        """The violation if a read lacks an element that was acknowledged or read before it began.
+
+        subhistories: the set's operations, with the times to go by.
+        """
+        a, history, absent = subhistories.actions, subhistories.history, self.absent_from(read)
+        if not absent:
+            return None
+        before = a.end < a.start[read]
+        self.budget.take(STEPS_PER_ELEMENT * len(absent))
+        lost = [text for text in absent if before[self.added[text]] or self.last_seen(text, before)]
+        if not lost:
+            return None
+        who, where = history.who(a.operation[read]), subhistories.name(0)
+        how = f"had been {'acknowledged' if before[self.added[lost[0]]] else 'read earlier'}"
+        which = _some(lost)
+        clause = f"{which}, which {how}" if len(lost) == 1 else f"{len(lost)} elements that {how}: {which}"
+        text = f"{who} read {where} without {clause}."
+        core = {entry for text in lost[:4] for entry in (self.added[text], *self.last_seen(text, before))}
+        facts = {"elements": lost[:100]}
+        return broken_by(subhistories, "lost-elements", text, {*core, read}, breaks=read, facts=facts)
+
+
+class _Counter:
+    """Judges the final reads of one counter.
+
+    Attributes
+    ----------
+    by: what each operation adds.
+    """
+
+    def __init__(self, subhistories: Subhistories, budget: Budget) -> None:
+        calls, declared = subhistories.calls, subhistories.history.choice_or_default.initial
+        codes, of = factorize(calls.given)
+        amounts = np.array([1 if code == ABSENT else calls.values.value(code) for code in codes.tolist()], np.int64)
+        self.by = amounts[of] * np.where(_are(subhistories, "decrement"), -1, ~_are(subhistories, "read"))
+        self.initial, self.budget = 0 if declared in (None, "any") else int(str(declared)), budget
+
+    def subset_sums(self, amounts: Int64) -> Int64 | None:
+        """The sums of all subsets, ascending; None if there are `MAX_SUMS` or more."""
+        sums = np.zeros(1, np.int64)
+        for amount, copies in Counter(amounts[amounts != 0].tolist()).items():
+            # Some of the bundles of 1, 2, 4, ... copies and the remainder make up any number of copies.
+            bundle = 1
+            while copies:
+                bundle = min(bundle, copies)
+                self.budget.take(STEPS_PER_READ // 10 + len(sums))
+                sums = union(sums, sums + bundle * amount)
+                if len(sums) >= MAX_SUMS:
+                    return None
+                copies, bundle = copies - bundle, 2 * bundle
+        return sums
+
+    def violation(self, subhistories: Subhistories, read: int) -> Broken | None:
+        """The violation if no subset of the pending updates explains the number that a read returned.
+
+        subhistories: the counter's operations, with the times to go by.
+        """
+        a, calls, by = subhistories.actions, subhistories.calls, self.by
+        answer: Any = calls.values.value(int(calls.answered[read]))
+        done, open_ = a.end < a.start[read], (a.end >= a.start[read]) & (a.start <= a.end[read])
+        total = int(by[done].sum()) + self.initial
+        sums = self.subset_sums(by[open_])
+        if sums is None:
+            low, high = (total + int(side(by[open_], 0).sum()) for side in (np.minimum, np.maximum))
+            if low <= answer <= high:
+                return None
+            may = f"{low} to {high}"
+        elif answer - total in sums:
+            return None
+        else:
+            may = either([str(total + one) for one in sums.tolist()])
+        text = f"{subhistories.history.did(a.operation[read])}, but the acknowledged updates add up to {may}."
+        return broken_by(
+            subhistories, "lost-updates", text, [*np.flatnonzero(done & (by != 0))[-3:].tolist(), read], breaks=read
+        )

@@ -1,0 +1,374 @@
+"""Describes client operations in words, and builds witnesses from them.
+
+An operation is always identified by its index in ``execution.operations``.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tracekit.base.immutable import immutable
+from tracekit.base.statements import Link, Statement, Why
+from tracekit.base.words import listed
+from tracekit.checks.rules import witness
+from tracekit.errors import TracekitError
+from tracekit.execution import Execution
+from tracekit.history.canonical import json_text
+from tracekit.history.models import MODELS, Actions, Choice, Model, actions_of, choose, parse_model
+from tracekit.history.models.choice import Chosen, recorded_functions
+from tracekit.history.models.transactions import TRANSACTIONS
+from tracekit.history.operations import NEVER, Operations, Outcome
+from tracekit.history.sessions import READS
+from tracekit.results import Violation
+from tracekit.trace.columns import Column, ListColumn
+
+Operation = int | np.integer[Any]
+
+Tie = tuple[Operation, Operation, Statement]
+"""Two operations, and why the first precedes the second. The reason is displayed next to the second."""
+
+BEFORE = Statement(Link.REAL_TIME, "started after the other finished", tie="started after {} finished")
+BEFORE_REVERSED = Statement(Link.REAL_TIME, "finished before the other started", tie="finished before {} started")
+READS_FROM = Statement(Link.READS_FROM, "read-from")
+"""The reasons why one operation precedes another."""
+
+VERBS: Mapping[str, tuple[str, str, str]] = {
+    "read": ("reads", "read", "from"),
+    "write": ("writes", "wrote", "to"),
+    "append": ("appends", "appended", "to"),
+    "enqueue": ("enqueues", "enqueued", "in"),
+    "dequeue": ("dequeues", "dequeued", "from"),
+    "push": ("pushes", "pushed", "onto"),
+    "pop": ("pops", "popped", "from"),
+    "insert": ("inserts", "inserted", "into"),
+    "poll": ("takes", "took", "from"),
+    "peek": ("sees", "saw", "at the head of"),
+    "add": ("adds", "added", "to"),
+    "remove": ("removes", "removed", "from"),
+    "ack": ("acknowledges", "acknowledged", "from"),
+    "nack": ("returns", "returned", "to"),
+    "drain": ("drains", "drained", "from"),
+    "generate": ("is given", "was given", "from"),
+}
+"""For each call: its verb in the present and past tense, and the preposition before the object."""
+
+GIVE_SKEW = "--skew DURATION, if you know the maximum clock skew"
+"""What to try when nothing bounds the difference between the clients' clocks."""
+
+DESCRIBED_BY_RESULT = frozenset({"read", "dequeue", "pop", "poll", "peek", "drain", "generate"})
+"""Calls that are described by their result. All others are described by their argument."""
+STORES_NOTHING = DESCRIBED_BY_RESULT | {"contains", "remove", "ack", "delete", "exists", "getdel"}
+"""Calls that do not put their argument into their object."""
+
+
+@immutable
+class History:
+    """The operations of an execution, with the model that gives them meaning.
+
+    Attributes
+    ----------
+    choice: the model. If it is None, the operations are read as those of registers.
+    undeclared: why the model that the run declares cannot be used, if it cannot.
+    """
+
+    execution: Execution
+    choice: Choice | None
+    undeclared: Statement | None
+
+    @property
+    def operations(self) -> Operations:
+        """The clients' invocations and responses."""
+        return self.execution.operations
+
+    @property
+    def skew(self) -> int | None:
+        """How far the clocks that order the operations may differ, in nanoseconds; None if nothing bounds that."""
+        return self.operations.real_time.skew_ns
+
+    def row(self, operation: Operation, completed: bool = False) -> int:
+        """The row of the invocation or of the completion. If that one is missing, the row of the other."""
+        invoke, completion = int(self.operations.invoke[operation]), int(self.operations.completion[operation])
+        return completion if completion >= 0 and (completed or invoke < 0) else invoke
+
+    def event(self, operation: Operation, completed: bool = False) -> str:
+        """The name of the invocation or of the completion, such as ``c1:0``."""
+        return self.execution.trace.event(self.row(operation, completed))
+
+    def client(self, operation: Operation) -> str:
+        """The name of the client."""
+        return self.execution.trace.processes[int(self.operations.process[operation])]
+
+    def who(self, operation: Operation) -> str:
+        """The client's name in a sentence. Jepsen numbers its clients, and "11 read 2" would be confusing."""
+        name = self.client(operation)
+        return f"process {name}" if name.isdecimal() else name
+
+    @cached_property
+    def model(self) -> Model:
+        """The model that names the calls and defines what they do."""
+        return self.choice.model if self.choice else MODELS["kv"]
+
+    @property
+    def choice_or_default(self) -> Choice:
+        """The chosen model, or else that of registers."""
+        return self.choice or parse_model("kv")
+
+    @property
+    def only_read(self) -> bool:
+        """Whether the history has only reads and the user named no model."""
+        named = self.choice is not None and self.choice.origin is not Chosen.INFERRED
+        return not named and recorded_functions(self.execution.derive(_operations_of_run)) <= READS
+
+    @cached_property
+    def actions(self) -> Actions:
+        """What each operation does under the model."""
+        return actions_of(self.operations, self.choice_or_default)
+
+    @cached_property
+    def keys(self) -> tuple[NDArray[np.int64], list[str | int | None]]:
+        """Like `Operations.keys`, except that a model that is not `keyed` treats the history as one object."""
+        if self.model.by_answer and self.operations.returned is not None:
+            return replace(self.operations, key=self.operations.returned).keys
+        if self.model.make is not None and not self.model.keyed:
+            return np.zeros(len(self.operations), np.int64), [None]
+        return self.operations.keys
+
+    def object_name(self, operation: Operation) -> str:
+        """The object that an operation acts on: ``x``, ``key 5`` or ``the register``."""
+        key = int(self.keys[0][operation])
+        name = None if self.model.by_answer else self.keys[1][key]
+        if name is None:
+            return self._kind
+        return name if isinstance(name, str) else self.key_name(key)
+
+    def key_name(self, key: int) -> str:
+        """The name of an object: ``key x``, or ``the queue`` if it has no key."""
+        name = self.keys[1][key]
+        return self._kind if name is None else f"key {name}"
+
+    @property
+    def _kind(self) -> str:
+        """The kind of object, such as ``the priority queue``."""
+        kind = "register" if self.model.make is None else self.model.name.rpartition(":")[2]
+        return f"the {kind.replace('-', ' ')}"
+
+    def given(self, operation: Operation) -> str:
+        """The argument: ``3``, ``"x"`` or ``nil``. Without an invocation, it is taken from the completion."""
+        given = _text(self.operations.invoked, operation)
+        unseen = self.operations.invoke[operation] < 0 and given == "nil"
+        return _text(self.operations.returned, operation) if unseen else given
+
+    def answer(self, operation: Operation) -> str:
+        """The result: ``3``, ``"x"`` or ``nil``."""
+        return _text(self.operations.returned, operation)
+
+    def call(self, operation: Operation) -> str:
+        """The model's name for the call, such as ``read``."""
+        called = _text(self.operations.f, operation)
+        return self.model.canonical(called) or called
+
+    def spelled(self, operation: Operation) -> str:
+        """The user's own name for the call, such as ``INCR``."""
+        called = _text(self.operations.f, operation)
+        return self.execution.spellings.get(called, called)
+
+    def value(self, operation: Operation) -> str:
+        """The value that the operation read, wrote or removed."""
+        if self.call(operation) == "cas" and self.model.make is None:
+            return self._pair(operation)[1]
+        return self.answer(operation) if self.call(operation) in DESCRIBED_BY_RESULT else self.given(operation)
+
+    def _pair(self, operation: Operation) -> list[str]:
+        """The expected and the new value of a compare-and-set."""
+        return ["nil" if member is None else json_text(member) for member in json.loads(self.given(operation))]
+
+    def name(self, operation: Operation) -> str:
+        """A noun phrase, such as ``c1's write of 3``."""
+        return f"{self.who(operation)}'s {self.spelled(operation)} of {self.value(operation)}"
+
+    def does(self, operation: Operation, past: bool = False) -> str:
+        """A verb phrase, such as ``writes 3 to x`` or ``wrote 3 to x``."""
+        f, place, outcome = self.call(operation), self.object_name(operation), self.operations.outcome[operation]
+        if f == "cas" and self.model.make is None:
+            old, new = self._pair(operation)
+            if outcome == Outcome.FAIL or self.answer(operation) in ("false", "0"):
+                return f"{'did' if past else 'does'} not find {old} in {place}"
+            return f"{'replaced' if past else 'replaces'} {old} with {new} in {place}"
+        if f in VERBS:
+            present, ago, where = VERBS[f]
+            silent = f in DESCRIBED_BY_RESULT and outcome != Outcome.OK
+            return f"{ago if past else present}{'' if silent else f' {self.value(operation)}'} {where} {place}"
+        if f == "contains" and outcome == Outcome.OK:
+            verb = ("found" if past else "finds") if self.answer(operation) == "true" else None
+            return f"{verb or ('did not find' if past else 'does not find')} {self.given(operation)} in {place}"
+        argument = "" if self.given(operation) == "nil" else self.given(operation)
+        repeated = self.answer(operation) == argument and f not in ("increment", "decrement")
+        silent = repeated or self.answer(operation) == "nil"
+        answer = "" if silent else f" and {'got' if past else 'gets'} {self.answer(operation)}"
+        return f"{'called' if past else 'calls'} {self.spelled(operation)}({argument}) on {place}{answer}"
+
+    def brief(self, operation: Operation) -> str:
+        """A short label for a picture: ``write 3``, ``read → 3`` or ``cas 1 2``."""
+        f, given, answer = self.call(operation), self.given(operation), self.answer(operation)
+        answering = f in DESCRIBED_BY_RESULT
+        has_argument = not answering and (given != "nil" or f in VERBS)
+        call = self.spelled(operation) + (f" {given}" if has_argument else "")
+        if self.operations.outcome[operation] != Outcome.OK:
+            return f"{call} failed" if self.operations.outcome[operation] == Outcome.FAIL else f"{call} ?"
+        return f"{call} → {answer}" if answering or answer not in ("nil", given) else call
+
+    def did(self, operation: Operation) -> str:
+        """A clause, such as ``c1 wrote 3 to x``."""
+        return f"{self.who(operation)} {self.does(operation, past=True)}"
+
+    def facts(self, operation: Operation) -> dict[str, object]:
+        """The key and the client of the operation that violates a rule."""
+        return {"key": self.keys[1][int(self.keys[0][operation])], "client": self.client(operation)}
+
+    def unwritten(self, read: Operation, anomaly: str = "") -> Violation:
+        """The violation for a read whose value was never written, was written only later, or by a failed write.
+
+        anomaly: the name to report, if the model has its own.
+        """
+        operations, (key, _) = self.operations, self.keys
+        invoked, returned = operations.invoked, operations.returned
+        assert invoked is not None and returned is not None, "values were read"
+        same = invoked.present & (invoked.values == returned.values[read]) & (key == key[read])
+        writes = np.flatnonzero(same & returned.present[read] & self._stores_argument())
+        writes = writes[writes != read]
+        # A failed write that began after the read had ended cannot be what the read saw.
+        refused = operations.outcome[writes] == Outcome.FAIL
+        in_time = self.skew is None or operations.start[writes] <= int(operations.end[read]) + self.skew
+        failed, writes = writes[refused & in_time], writes[~refused]
+        others, ties, name = [*failed[:1], *writes][:1], list[Tie](), "unwritten-value"
+        if len(failed):
+            text = f"although {self.name(failed[0])} had failed"
+            ties = [(failed[0], read, READS_FROM)]
+        elif others:
+            text, name = f"but {self.who(others[0])} did not write it until later", "read-before-write"
+            ties = [(read, others[0], BEFORE)]
+        else:
+            text = "but no recorded operation wrote it"
+        return self.violation(anomaly or name, f"{self.did(read)}, {text}.", read, others, ties, self.facts(read))
+
+    def _stores_argument(self) -> NDArray[np.bool_]:
+        """Which operations put their argument into their object. Some logs give a read its result as an argument."""
+        f = self.operations.f
+        if f is None or f.texts is None:
+            return np.zeros(len(self.operations), np.bool_)
+        stores = [(self.model.canonical(name) or name) not in STORES_NOTHING for name in f.texts.to_pylist()]
+        chosen: NDArray[np.bool_] = np.array([*stores, False])[f.values]
+        return chosen
+
+    def violation(
+        self,
+        anomaly: str,
+        summary: str,
+        culprit: Operation,
+        others: Iterable[Operation],
+        ties: Iterable[Tie],
+        facts: Mapping[str, Any],
+    ) -> Violation:
+        """Builds a violation from the few operations that prove it, in real-time order with the culprit last.
+
+        An operation that ended no later than the culprit is shown at its completion. One that was still open is shown
+        at its invocation, and so is a write that was read before it completed.
+        """
+        start, end = self.operations.start, self.operations.end
+        over = end[culprit]
+        shown = {int(o): bool(end[o] <= over) and end[o] != NEVER for o in (*others, culprit)}
+        tied = [(int(one), int(other), reason) for one, other, reason in ties]
+        for write, read, reason in tied:
+            if reason.code is Link.READS_FROM and write != culprit and start[write] <= end[read] < end[write]:
+                shown[write] = False
+        rows = {o: self.row(o, ended) for o, ended in shown.items()}
+        ordered = sorted(rows, key=lambda o: (o == culprit, int(end[o] if shown[o] else start[o]), rows[o]))
+        place, edges = {o: at for at, o in enumerate(ordered)}, []
+        for one, other, reason in tied:
+            if reason.code is Link.REAL_TIME and place[one] > place[other]:
+                edges.append((rows[other], rows[one], BEFORE_REVERSED))
+            else:
+                edges.append((rows[one], rows[other], reason))
+        events = [(rows[o], self._event(o, over)) for o in ordered]
+        return witness.violation(self.execution, anomaly, summary, events, facts=facts, ties=edges)
+
+    def _event(self, operation: int, time: int) -> str:
+        """Describes an operation and its state at the given time."""
+        outcome, start, end = (
+            c[operation] for c in (self.operations.outcome, self.operations.start, self.operations.end)
+        )
+        if outcome == Outcome.OK:
+            return self.does(operation) + ("" if end <= time else " (still pending)" if start <= time else " (later)")
+        return f"{self.does(operation)} ({'failed' if outcome == Outcome.FAIL else 'no response'})"
+
+
+def _text(column: Column | None, at: Operation) -> str:
+    value = None if column is None else column.at(int(at))
+    return "nil" if value is None or value == "null" else str(value)
+
+
+def contradiction(clauses: Sequence[str], why: str) -> str:
+    """Two sentences: the clauses, which may themselves contain "and", and then why they cannot all be true."""
+    facts = f"{', '.join(clauses[:-1])}, and {clauses[-1]}" if len(clauses) > 1 else "".join(clauses)
+    return f"{facts}. {why[0].upper()}{why[1:]}."
+
+
+def either(texts: list[str]) -> str:
+    """Lists alternatives, such as ``1, 2 or 3``, and abbreviates a long list."""
+    texts = list(dict.fromkeys(texts))
+    return listed(texts, "or") if len(texts) <= 4 else f"{', '.join(texts[:3])} or one of {len(texts) - 3} others"
+
+
+def history_of(execution: Execution) -> History:
+    """The operations with their model, which is requested, declared or inferred. Use it through `execution.derive`.
+
+    Raises
+    ------
+    TracekitError: TK302 if the requested model does not exist, TK306 if the requested file defines none.
+    """
+    declared = execution.trace.run.model
+    try:
+        choice = choose(execution.derive(_operations_of_run), execution.options.model, declared)
+    except TracekitError as error:
+        if execution.options.model:
+            raise
+        why = f"the run declares the model {declared}, but {error.summary}"
+        return History(execution, None, Statement(Why.UNSUPPORTED, why))
+    if choice is not None and choice.origin is Chosen.DECLARED and execution.trace.run.model_inferred:
+        choice = replace(choice, origin=Chosen.BY_READER)
+    return History(execution, choice, None)
+
+
+def _operations_of_run(execution: Execution) -> Operations:
+    """The operations from which the model is inferred. All parts of a large run use the same."""
+    trace = execution.trace
+    return execution.operations if trace.outline is None else Execution(trace.whole, execution.options).operations
+
+
+def from_several_logs(execution: Execution) -> bool:
+    """Whether the operations were read from more than one file."""
+    source = execution.trace.whole.get("source")
+    return source is not None and len(np.unique(source.values[execution.derive(_operations_of_run).row])) > 1
+
+
+def transactional(execution: Execution) -> bool:
+    """Whether the operations are transactions, which `tracekit.checks.isolation` judges.
+
+    They are if the model says so, or if they have micro-operations and the model is not that of another object.
+    """
+    model, f = MODELS.get(execution.model_name or "kv"), execution.trace.get("f")
+    has_steps = isinstance(execution.trace.columns.get("txn"), ListColumn) or (
+        f is not None
+        and f.texts is not None
+        and f.code("txn") >= 0
+        and "txn" in recorded_functions(execution.operations)
+    )
+    fits = model in TRANSACTIONS or (has_steps and model is not None and model.make is None)
+    return fits and len(execution.operations) > 0

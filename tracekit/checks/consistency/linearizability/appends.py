@@ -1,0 +1,181 @@
+"""Linearizability of strings that are appended to, where each read spells out the order of the updates before it.
+
+A read is split into a put and the appends after it. A put, those appends and their reads form a *chain*, which is
+contiguous in a linearization and ordered by the length of the string. An append that no read shows is a chain of its
+own, like a put that nobody reads. Chains are ordered like the zones of `registers`.
+
+Splitting is a guess if pieces repeat or are prefixes of others, so it never proves a violation. Whatever the guess,
+every read in the resulting order returns the string that the updates before it built. So the key holds if that order
+also respects real time. Otherwise the search decides, first on the operations around the first conflict.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by, unique
+from tracekit.checks.consistency.findings import Broken, Findings, Undecided, keeps_orders
+from tracekit.checks.consistency.linearizability.search import exhaustive
+from tracekit.checks.consistency.subhistories import Subhistories, each_key, of_keys, select_entries
+from tracekit.execution import Budget
+from tracekit.history.models import ABSENT, ANY, COMPUTED, Values
+from tracekit.history.operations import BEGINNING, NEVER
+from tracekit.kernels import linearizability_appends as layout
+from tracekit.kernels.engine import kernels
+from tracekit.results import Violation
+
+BEFORE, AFTER = 64, 256
+"""The search for a violation covers at least this many completions before the first conflict, and this many after."""
+
+MIN_BEFORE = 256
+"""A key with fewer completions before its first conflict is searched whole."""
+
+
+def decidable(subhistories: Subhistories) -> Bool:
+    """Shape (keys,): the keys that have appends, hold only strings or nil, and have no conditional update."""
+    a = subhistories.actions
+    keys = subhistories.having(a.effect == COMPUTED)
+    if not isinstance(a.values, Values) or not keys.any():
+        return np.zeros(len(subhistories), np.bool_)
+    conditional = (a.differs != ANY) | ((a.equals != ANY) & (a.effect != ANY))
+    value = _value(subhistories)
+    others = (value != ABSENT) & ~a.values.are_strings(value)
+    initial = subhistories.initial
+    keys &= (initial == ABSENT) | a.values.are_strings(initial)
+    return keys & ~subhistories.having(conditional | others)
+
+
+def _value(subhistories: Subhistories) -> Int64:
+    """Shape (k,): the code of what each operation puts, appends or reads."""
+    a = subhistories.actions
+    return np.maximum(np.maximum(a.effect, a.argument), a.equals)
+
+
+def decide(subhistories: Subhistories, budget: Budget) -> Findings:
+    """Judges `decidable` keys, and declines those that must be searched from their beginning. O(n log n)."""
+    a, key = subhistories.actions, subhistories.key
+    if not len(key):
+        return Findings()
+    order, conflict = _linearize(subhistories)
+    orders = {}
+    if keeps_orders(subhistories):
+        orders = {k: a.operation[order[key[order] == k]] for k in unique(key).tolist() if conflict[k] == NEVER}
+    if (conflict == NEVER).all():
+        return Findings(orders=orders)
+    return Findings(orders=orders) | _search_near(subhistories, conflict, budget)
+
+
+def _linearize(subhistories: Subhistories) -> tuple[Int64, Int64]:
+    """The entries in the order that the reads suggest, and the time of each key's first conflict or `NEVER`."""
+    entry, key, calls, bounds = _table(subhistories)
+    assert isinstance(subhistories.actions.values, Values), "appends are guarded assignments"
+    run = kernels("linearizability_appends", work=20 * len(entry))
+    chains = np.full((layout.FIELDS, len(entry)), -1, np.int64)
+    run.split_reads(calls, subhistories.actions.values.encoded[0], bounds, chains)
+    start, end, root = calls[layout.START], calls[layout.END], chains[layout.ROOT]
+    reads = np.repeat(np.arange(len(bounds) - 1) % layout.KINDS == layout.READ, np.diff(bounds))
+    alone = np.flatnonzero(root < 0)
+    root[alone] = alone
+    unexplained = alone[reads[alone]]
+    conflict = np.full(len(subhistories), NEVER)
+    np.minimum.at(conflict, key[unexplained], start[unexplained])
+    low, high = end.copy(), start.copy()
+    np.minimum.at(low, root, end)
+    np.maximum.at(high, root, start)
+    roots = np.flatnonzero(root == np.arange(len(root)))
+    low, high, later = low[roots], high[roots], entry[roots] >= 0
+    # The initial value comes first. At equal times, forward zones come after backward ones.
+    by_zone = order_by(key[roots], later, np.where(later, np.minimum(low, high), start[-1]), low < high)
+    position = np.empty(len(root), np.int64)
+    position[roots] = inverse_permutation(by_zone)
+    # Reads of one string keep the order of their ends, and follow the update that built it.
+    order = order_by(position[root], chains[layout.LENGTH])
+    run.first_conflicts(order, key, start, end, conflict)
+    order = entry[order]
+    return order[order >= 0], conflict
+
+
+def _table(subhistories: Subhistories) -> tuple[Int64, Int64, Int64, Int64]:
+    """The entry and key of each row, and the kernel's `calls` and `bounds`. An initial value is a put with entry -1."""
+    a, keys = subhistories.actions, np.flatnonzero(subhistories.sizes)
+    assert isinstance(a.values, Values), "appends are guarded assignments"
+    kind = np.full(len(a.end), layout.PUT, np.int8)
+    kind[a.effect == COMPUTED] = layout.APPEND
+    kind[(a.effect == COMPUTED) & (a.end == NEVER)] = layout.CRASHED_APPEND
+    kind[a.effect == ANY] = layout.READ
+    group = subhistories.key * layout.KINDS + kind
+    entry = order_by(group, np.where(kind == layout.READ, a.end, a.start))
+    sizes = np.bincount(group, minlength=layout.KINDS * len(subhistories))
+    firsts = (np.cumsum(sizes) - sizes)[keys * layout.KINDS]
+    entry = np.insert(entry, firsts, -1)
+    sizes[keys * layout.KINDS] += 1
+    bounds = np.append(0, np.cumsum(sizes))
+    initial = bounds[keys * layout.KINDS]
+    calls, code = np.empty((layout.NIL + 1, len(entry)), np.int64), _value(subhistories)[entry]
+    code[initial] = subhistories.initial[keys]
+    calls[layout.START], calls[layout.END], calls[layout.NIL] = a.start[entry], a.end[entry], code == ABSENT
+    calls[layout.START, initial] = calls[layout.END, initial] = BEGINNING - 1
+    offsets = a.values.encoded[1]
+    calls[layout.OFFSET] = offsets[code] + 1  # The quotes are left out.
+    calls[layout.SIZE] = np.where(code == ABSENT, 0, offsets[code + 1] - 1 - calls[layout.OFFSET])
+    return entry, np.repeat(np.arange(len(subhistories)), np.diff(bounds[:: layout.KINDS])), calls, bounds
+
+
+def _search_near(subhistories: Subhistories, conflict: Int64, budget: Budget) -> Findings:
+    """Searches each key that has a conflict around that time. Declines the keys for which that finds no violation."""
+    broken, undecided, declined = dict[int, Broken](), dict[int, Undecided](), set[int]()
+    for key, part in each_key(of_keys(subhistories, conflict != NEVER)):
+        if np.count_nonzero(part.actions.end < conflict[key]) < MIN_BEFORE:
+            declined.add(key)
+            continue
+        window, skipped = _window(part, int(conflict[key]))
+        # Without any append, a read of a put that was left out would be explained as one of a value never written.
+        searched = exhaustive.decide(window, budget) if (window.actions.effect == COMPUTED).any() else Findings()
+        if searched.broken:
+            broken[key] = _after(skipped, searched.broken[0])
+        elif searched.undecided:
+            left = searched.undecided[0]
+            undecided[key] = replace(left, decided=left.decided + 2 * skipped, order=())
+        else:
+            declined.add(key)
+    return Findings(broken, undecided, declined=frozenset(declined))
+
+
+def _window(part: Subhistories, time: int) -> tuple[Subhistories, int]:
+    """The operations of one key around a time, and how many that completed earlier are left out.
+
+    A violation among them is one of the key. Updates are always legal, so deleting an operation from a linearization
+    leaves one unless a remaining read shows that operation. None of the following is shown:
+
+    - whatever ended before a chosen put began, once the reads that overlap the put are deleted too;
+    - whatever began after a horizon, once the reads that ended after it are deleted too;
+    - a crashed update whose string is not part of any remaining read.
+    """
+    a = part.actions
+    by_end = order_by(a.end)[: np.count_nonzero(a.end != NEVER)]
+    position, reads = int(np.searchsorted(a.end[by_end], time)), a.effect == ANY
+    horizon = a.end[by_end[: position + AFTER][-1]]
+    kept, skipped = np.where(reads, a.end, a.start) <= horizon, 0
+    early = by_end[: position - BEFORE]
+    for put in early[a.effect[early] >= 0][-1:].tolist():
+        before = (a.end < a.start[put]) | (reads & (a.start <= a.end[put]))
+        kept, skipped = kept & ~before, int(np.count_nonzero(before))
+    value, crashed = _value(part), np.flatnonzero(kept & (a.end == NEVER))
+    if len(crashed):
+        # JSON escapes each character on its own, so a part of a string is also a part of its canonical JSON.
+        shown = "\n".join(map(a.values.text, unique(value[kept & reads]).tolist()))
+        kept[crashed] = [code == ABSENT or a.values.text(code)[1:-1] in shown for code in value[crashed].tolist()]
+    return select_entries(part, kept), skipped
+
+
+def _after(skipped: int, broken: Broken) -> Broken:
+    """Makes the counts in a violation's facts include the operations that the search skipped."""
+
+    def describe(budget: Budget) -> Violation:
+        violation = broken.describe(budget)
+        counts = {name: n + skipped for name, n in violation.facts.items() if name in exhaustive.COUNTS_BEFORE}
+        return replace(violation, facts={**violation.facts, **counts})
+
+    return replace(broken, describe=describe)

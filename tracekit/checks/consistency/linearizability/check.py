@@ -1,0 +1,331 @@
+"""The check `consistency.linearizable`: judges the history key by key, and builds the result."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, difference, isin
+from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement, Why, facts_of
+from tracekit.base.words import count, duration, listed
+from tracekit.checks.consistency.client_check import client_check
+from tracekit.checks.consistency.durability import converging
+from tracekit.checks.consistency.examined import FINER_TIMES, why_no_real_time, why_no_response
+from tracekit.checks.consistency.findings import MAX_CERTIFIED, Findings, Undecided
+from tracekit.checks.consistency.history import GIVE_SKEW, History, from_several_logs, history_of
+from tracekit.checks.consistency.linearizability import readings, responses_only, skewed
+from tracekit.checks.consistency.linearizability.picture import operations_around
+from tracekit.checks.consistency.linearizability.readings import Judgement
+from tracekit.checks.consistency.subhistories import Subhistories, of_keys, split_by_key
+from tracekit.execution import Budget, Execution, Interrupted, Options
+from tracekit.history.models import ANY, has_known_call, why_none
+from tracekit.history.operations import MISMATCH, Operations, Outcome, out_of_turn
+from tracekit.results import CheckResult, Violation
+from tracekit.trace.guesses import Alternative, Guess
+from tracekit.trace.schema import Kind
+
+MAX_LISTED = 20
+"""How many undecided keys are described."""
+
+MAX_PICTURES, PICTURE_BUDGET_S = 8, 0.3
+"""How many violations get a picture, and the budget for finding the order in each picture."""
+
+WITNESS_BUDGET_S = 3.0
+"""The budget for minimizing witnesses and for finding the smallest skew that would excuse them."""
+
+
+def _applies(execution: Execution) -> bool:
+    return bool(execution.trace.is_kind(Kind.INVOKE, Kind.OK, Kind.INFO).any())
+
+
+def _required_by_default(execution: Execution) -> bool:
+    """Whether the check is required by default: some model knows one of the calls, or the trace has nothing but calls.
+
+    One such call is enough, and calls without names may be such calls. Otherwise a single unknown call would leave the
+    verdict to the run's other events. Objects that only have to converge are exempt.
+    """
+    if converging(execution):
+        return False
+    trace = execution.trace
+    if execution.options.model or trace.run.model or "f" not in trace or has_known_call(execution.operations):
+        return True
+    return bool(trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO, Kind.FAULT).all())
+
+
+@client_check("consistency.linearizable", _applies, columns=("f",), measured=True, declared=_required_by_default)
+def linearizable(execution: Execution, options: Options) -> CheckResult:
+    """Every operation appears to take effect atomically at some point between its invocation and its response."""
+    operations = execution.operations
+    if operations.real_time.column is None and from_several_logs(execution):
+        why = "the logs have no timestamps, so calls in different logs cannot be ordered"
+        return CheckResult(reasons=(Statement(Why.ORDER_UNKNOWN, why),), tried=responses_only.ADVICE[1:])
+    if len(operations) and not (operations.invoke >= 0).any():
+        return responses_only.judge_without_invocations(execution, options, _judge)
+    return _judge(execution, options)
+
+
+def _judge(execution: Execution, options: Options) -> CheckResult:
+    history = execution.derive(history_of)
+    rests_on = (history.operations.real_time.text,)
+    if history.choice is None:
+        mappings = (facts_of(phrase) for phrase in execution.trace.inferred)
+        why, step = why_none(history.operations, next((m["mapping"] for m in mappings if m.get("drafted") == "f"), ""))
+        return CheckResult(reasons=(history.undeclared or why,), rests_on=rests_on, tried=(step,))
+    unusable = execution.unusable("value")
+    if unusable and (history.model.valued or "value" in execution.trace):
+        return CheckResult(reasons=(unusable,), rests_on=(*rests_on, history.choice.text))
+    subhistories, budget = split_by_key(history), Budget(options.budget_s)
+    unclear = find_unclear(subhistories)
+    judgement = readings.judge_all_readings(of_keys(subhistories, ~unclear.keys), budget)
+    result = _result(judgement, unclear, options)
+    if budget.interrupted:
+        raise Interrupted(result)
+    return result
+
+
+@immutable
+class _Unclear:
+    """The effects of operations that cannot be judged.
+
+    Attributes
+    ----------
+    keys: shape (keys,): the keys that are left undecided.
+    reasons: why they are.
+    excuses: what may explain a violation, each with the keys that it affects.
+    """
+
+    keys: Bool
+    reasons: tuple[Statement, ...]
+    excuses: tuple[tuple[Statement, Bool], ...]
+
+
+def find_unclear(subhistories: Subhistories) -> _Unclear:
+    """Finds the operations whose effect or timing is unknown. O(m)."""
+    history, actions = subhistories.history, subhistories.actions
+    operations, (key, names) = history.operations, history.keys
+    skew = history.skew or 0
+    by = f" more than {duration(skew)}" if skew else ""
+    early = (
+        f"that started{by} before an earlier one of the same client finished, according to "
+        f"{operations.real_time.column}"
+    )
+    stepped = history.execution.derive(skewed.unordered_calls) & ~operations.doubtful
+    if stepped.any():
+        stepped &= out_of_turn(history.execution.trace, operations, skew)
+    undecided, reasons, excuses = np.zeros(len(subhistories), np.bool_), [], []
+    for some, code, what in (
+        (np.flatnonzero(stepped), Why.CONTRADICTORY, early),
+        (np.flatnonzero(operations.doubtful), Why.AMBIGUOUS, _what_is_doubtful(operations)),
+        (actions.contradictory, Why.CONTRADICTORY, "whose response does not match the value that was to be written"),
+        (
+            difference(actions.malformed, actions.contradictory),
+            Why.UNSUPPORTED,
+            "that the model does not support, or whose values it cannot read",
+        ),
+        (actions.lost, Why.EVENTS_MISSING, "whose invocation and value are not recorded"),
+    ):
+        if not len(some):
+            continue
+        keys = np.zeros(len(subhistories), np.bool_)
+        keys[key[some]] = True
+        subject, lost = f"{count(len(some), 'operation')} {what}", code is Why.EVENTS_MISSING
+        if None in names and len(names) > 1 and keys[names.index(None)]:
+            excuses.append((Statement(code, f"{subject} may affect any key"), np.ones(len(subhistories), np.bool_)))
+        elif lost:
+            excuses.append((Statement(code, f"{subject} may explain it"), keys))
+        if not lost:
+            undecided |= keys
+            share = f"{int(keys.sum())} of {count(len(subhistories), 'key')}"
+            reasons.append(Statement(code, f"{share} undecided because of {subject} (first: {history.event(some[0])})"))
+    return _Unclear(undecided, tuple(reasons), tuple(excuses))
+
+
+def _what_is_doubtful(operations: Operations) -> str:
+    if MISMATCH in operations.problems:
+        return "whose response names a different function or key than the call, or belongs to another call"
+    return "whose responses cannot be matched to their calls"
+
+
+def _result(judgement: Judgement, unclear: _Unclear, options: Options) -> CheckResult:
+    subhistories, final, history = judgement.subhistories, judgement.found, judgement.subhistories.history
+    operations, skew = history.operations, history.skew
+    reasons = [*unclear.reasons, *_why_not_by_revisions(subhistories, final), *judgement.reasons]
+    for why, keys in unclear.excuses:
+        if excused := [key for key in final.broken if keys[key]]:
+            reasons.append(why.reworded(f"{subhistories.listed(excused)}: not linearizable as recorded, but {why}"))
+            final = replace(final, broken={key: one for key, one in final.broken.items() if not keys[key]})
+    reasons += [_why_undecided(subhistories, key, left) for key, left in list(final.undecided.items())[:MAX_LISTED]]
+    checked, steps = len(history.actions.checked), tuple[str, ...]()
+    if not reasons and not final.broken:
+        if not checked:
+            reasons.append(why_no_response(operations, _why_nothing_checked(history)))
+            steps = _how_to_check_updates(history)
+        elif (history.actions.effect != ANY).any() and (coarse := why_no_real_time(operations)):
+            reasons, steps = [coarse], (FINER_TIMES, *responses_only.ADVICE[1:])
+    real_time = operations.real_time.text
+    if operations.real_time.overridden:
+        real_time = real_time.reworded(f"{real_time}, checked with a skew of {duration(skew or 0)}")
+    about_clocks = (GIVE_SKEW,) if operations.real_time.refuted and not final.broken else ()
+    assert history.choice is not None, "judged under a model"
+    return CheckResult(
+        examined={"operations": len(operations), "keys": len(subhistories)}
+        if (operations.outcome != Outcome.INFO).any()
+        else {},
+        violations=_violations(judgement, final, skew, options),
+        violations_total=sum(one.count for one in final.broken.values()),
+        reasons=tuple(reasons),
+        tried=(*steps, *about_clocks, *_advice(subhistories, final, options)),
+        method=final.method,
+        certificate=None if reasons or final.broken else _certificate(subhistories, final),
+        facts=_facts(subhistories, final, np.flatnonzero(unclear.keys).tolist()),
+        rests_on=(real_time, history.choice.text, *judgement.assumes, *_about_results(history, bool(final.broken))),
+        remark=", ".join(f"{problem.count} × {what}" for what, problem in operations.problems.items()),
+    )
+
+
+def _why_nothing_checked(history: History) -> str:
+    specification = history.choice_or_default.specification
+    if specification is not None and specification.needs_two:
+        return "the check needs two results to compare, and the run has fewer"
+    if history.choice_or_default.nil_any:
+        return "no read returned a value, and nil=any says that a read of nil proves nothing"
+    return "only updates succeeded, and none returned a result that could be wrong"
+
+
+def _how_to_check_updates(history: History) -> tuple[str, ...]:
+    if not (history.operations.outcome == Outcome.OK).any():
+        return ()
+    counts = history.choice_or_default.settings.get("returns") == "auto"
+    option = history.choice_or_default.option(returns="count")
+    return (
+        "record reads too, at least one at the end",
+        *([f"{option}, if updates return the count"] if counts else []),
+    )
+
+
+def _about_results(history: History, violated: bool) -> Iterator[Statement]:
+    """Says which results are not checked, and guesses what the results of a counter's updates mean."""
+    a, choice = history.actions, history.choice_or_default
+    if a.unread:
+        yield Statement(
+            Assumed.MODEL, f"the results of {listed(a.unread)} are not checked, because the model defines none"
+        )
+    if choice.model.name != "counter" or choice.settings["returns"] != "auto" or a.calls is None:
+        return
+    counted = a.calls.answered[isin(a.operation, a.checked) & (a.effect != ANY)]
+    if len(counted):
+        others = []
+        if violated and (counted == counted[0]).all() and (a.effect == ANY).any():
+            evidence = f"every update returned {a.calls.values.text(int(counted[0]))}"
+            reading, model = "that value is only an acknowledgment", choice.spelled(returns="nothing")
+            others = [Alternative(reading, evidence, choice.option(returns="nothing"), options={"model": model})]
+        yield Guess(Assumed.MODEL, "updates return the count", "assumed", choice.option(returns="count"), others)
+
+
+def _why_not_by_revisions(subhistories: Subhistories, findings: Findings) -> list[Statement]:
+    """The reason if the model asserts revisions and some keys lack them."""
+    choice, (_, numbered) = subhistories.history.choice, findings.methods["revisions"]
+    if choice is None or not choice.revision_asserts or numbered == np.count_nonzero(subhistories.sizes):
+        return []
+    why = "some keys are not checked in revision order, because some of their operations have no revision"
+    return [Statement(Why.FIELD_MISSING, why)]
+
+
+def _violations(judgement: Judgement, findings: Findings, skew: int | None, options: Options) -> tuple[Violation, ...]:
+    """One violation for each broken key, earliest first."""
+    operations, witness_budget = (
+        judgement.subhistories.history.operations,
+        Budget(min(WITNESS_BUDGET_S, options.budget_s)),
+    )
+    violations = list[Violation]()
+    for key, broken in sorted(findings.broken.items(), key=lambda item: (operations.end[item[1].breaks], item[0]))[
+        : options.listed
+    ]:
+        violation = broken.describe(witness_budget)
+        gap = {} if skew is None else skewed.find_excusing_skew(judgement.at(key), key, skew, witness_budget)
+        picture = None
+        if len(violations) < MAX_PICTURES:
+            # Do not use `breaks`, which may be later than the operation that the witness blames.
+            row = judgement.subhistories.history.execution.trace.find(violation.events[-1].event)
+            culprit = int(np.argmax((operations.completion == row) | (operations.row == row)))
+            picture = operations_around(judgement.at(key), key, culprit, Budget(PICTURE_BUDGET_S))
+        violations.append(replace(violation, facts={**violation.facts, **gap}, moment=picture))
+    return tuple(violations)
+
+
+def _why_undecided(subhistories: Subhistories, key: int, left: Undecided) -> Statement:
+    event = subhistories.history.event
+    crashed = f", {left.crashed} of them without a response" if left.crashed else ""
+    open_ = "1 operation is pending" if left.open == 1 else f"{left.open} operations are pending at once"
+    before = "The only earlier event is" if left.decided == 1 else f"The {left.decided} earlier events are"
+    return left.reason.reworded(
+        f"{subhistories.name(key)} is undecided ({left.reason}): {open_} from {event(left.since)} to "
+        f"{event(left.at)}{crashed}. {before} linearizable"
+    )
+
+
+def _advice(subhistories: Subhistories, findings: Findings, options: Options) -> tuple[str, ...]:
+    undecided = findings.undecided.values()
+    if not undecided:
+        return ()
+    tried = []
+    if any(left.reason.code in (Why.BUDGET, Why.MEMORY) for left in undecided):
+        tried.append(f"--check consistency.linearizable --budget {max(10 * options.budget_s, 600):g}s")
+    if any(left.crashed for left in undecided):
+        tried.append("have clients retry or read back operations that got no response, since each one doubles the work")
+    if subhistories.actions.calls is None:
+        tried.append("write unique values, since keys with unique values need no search")
+    tried += dict.fromkeys(left.advice for left in undecided if left.advice)
+    if any(left.open > 1 for left in undecided):
+        tried.append("use fewer concurrent clients, since the work grows with the number of overlapping operations")
+    return tuple(tried)
+
+
+def _certificate(subhistories: Subhistories, findings: Findings) -> dict[str, Any] | None:
+    """A linearization of every key, as a list of invocations (or completions, where those are missing)."""
+    total, event = len(subhistories.key), subhistories.history.event
+    if not total:
+        return None
+    if total > MAX_CERTIFIED:
+        omitted = f"{total} operations are too many to list (the limit is {MAX_CERTIFIED})"
+    elif len(findings.orders) < np.count_nonzero(subhistories.sizes):
+        omitted = "some keys were decided by a method that produces no order"
+    else:
+        orders = sorted(findings.orders.items())
+        keys = [{"key": subhistories.names[key], "order": [event(o) for o in order]} for key, order in orders]
+        return {"kind": "linearization", "keys": keys}
+    return {"kind": "linearization", "omitted": omitted}
+
+
+def _facts(subhistories: Subhistories, findings: Findings, unclear: list[int]) -> dict[str, Any]:
+    history, operations = subhistories.history, subhistories.history.operations
+    facts: dict[str, Any] = {
+        "ok": int((operations.outcome == Outcome.OK).sum()),
+        "failed": int((operations.outcome == Outcome.FAIL).sum()),
+        "open": int((operations.outcome == Outcome.INFO).sum()),
+        **{f"keys_by_{name}": keys for name, (_, keys) in findings.methods.items()},
+        **findings.facts,
+    }
+    for what, problem in operations.problems.items():
+        facts[what] = {"count": problem.count, "first": [history.execution.trace.event(r) for r in problem.rows[:5]]}
+    if findings.undecided:
+        facts["undecided"] = [
+            {
+                "key": subhistories.names[key],
+                "from": history.event(left.since),
+                "to": history.event(left.at),
+                "open": left.open,
+                "never_answered": left.crashed,
+                "linearized_events": left.decided,
+                "linearization": [history.event(operation) for operation in left.order[:MAX_CERTIFIED]],
+            }
+            for key, left in list(findings.undecided.items())[:MAX_LISTED]
+        ]
+    for name, keys in (("violated_keys", sorted(findings.broken)), ("undecided_keys", [*findings.undecided, *unclear])):
+        if keys:
+            facts[name] = [subhistories.names[key] for key in keys[:100]]
+    return facts

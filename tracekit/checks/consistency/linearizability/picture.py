@@ -1,0 +1,150 @@
+"""The data for the picture of a violated key: the operations around the culprit, and an order that fits the rest."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.checks.consistency.findings import MAX_CERTIFIED
+from tracekit.checks.consistency.linearizability.search import exhaustive
+from tracekit.checks.consistency.subhistories import (
+    Subhistories,
+    select_entries,
+    single_key,
+    with_unknown_initial_values,
+)
+from tracekit.execution import Budget
+from tracekit.history.models import ABSENT, ANY, COMPUTED
+from tracekit.history.operations import BEGINNING, NEVER, Outcome
+
+MAX_SHOWN = 16
+"""The most operations that a picture shows."""
+
+
+def operations_around(subhistories: Subhistories, key: int, wrong: int, budget: Budget) -> dict[str, Any] | None:
+    """The picture of a key's operations up to the culprit's completion.
+
+    ``point`` is a linearization point for each operation such that every response but the culprit's fits, and
+    ``states`` are the object's states between those points. Both are absent if there is no such order. ``skipped``
+    counts the operations left out just before each one.
+    """
+    part = single_key(subhistories, key)
+    a, culprit = part.actions, int(np.argmax(part.actions.operation == wrong))
+    until = int(a.end[culprit])
+    if until == NEVER or a.operation[culprit] != wrong:
+        return None
+    begun = np.flatnonzero((a.start <= until) & (np.arange(len(a.start)) != culprit))
+    begun = begun[order_by(a.start[begun])]
+    order, values = _linearize_others(part, begun[1 - MAX_CERTIFIED :], until, len(begun) >= MAX_CERTIFIED, budget)
+    times = _points(part, order, until)
+    points = dict(zip(order.tolist(), times, strict=True))
+    by_start = np.append(begun, culprit)[order_by(np.append(a.start[begun], a.start[culprit]))]
+    shown = _choose_shown(part, by_start, culprit, order)
+    place = {entry: int(np.argmax(by_start == entry)) for entry in shown}
+    operations, last = [], -1
+    for entry in shown:
+        operations.append(
+            {
+                **_operation(part, entry, until),
+                "skipped": place[entry] - last - 1,
+                "point": points.get(entry),
+                "wrong": entry == culprit,
+            }
+        )
+        last = place[entry]
+    wanted = int(a.equals[culprit])
+    return {
+        "picture": "operations",
+        "object": subhistories.name(key),
+        "wanted": None if a.calls is not None or wanted == ANY else a.values.text(wanted),
+        "total": len(by_start),
+        "operations": operations,
+        "states": _states(list(zip(times, map(values.get, order.tolist()), strict=True)), operations, until),
+    }
+
+
+def _states(values: Sequence[tuple[int, str | None]], operations: Sequence[Mapping[str, Any]], until: int) -> list[Any]:
+    """The object's states with their time spans, limited to those that overlap something else in the picture."""
+    changes = [(at, value) for k, (at, value) in enumerate(values) if value and (not k or values[k - 1][1] != value)]
+    ends = [*(at for at, _ in changes[1:]), until]
+    spans: list[dict[str, Any]] = [
+        {"value": value, "from": at, "to": end} for (at, value), end in zip(changes, ends, strict=bool(changes))
+    ]
+    wrong = next(operation for operation in operations if operation["wrong"])
+    since = wrong["start"] if wrong["start"] is not None else until
+    points = [operation["point"] for operation in operations if operation["point"] is not None]
+    return [s for s in spans if s["to"] >= since or any(s["from"] <= point <= s["to"] for point in points)]
+
+
+def _linearize_others(
+    part: Subhistories, begun: Int64, until: int, late: bool, budget: Budget
+) -> tuple[Int64, dict[int, str]]:
+    """An order of entries that explains their responses, and the object's value after each.
+
+    Operations that were still open may have taken effect. late: whether earlier operations were left out.
+    """
+    some = select_entries(part, begun)
+    some = replace(some, actions=replace(some.actions, end=np.where(some.actions.end > until, NEVER, some.actions.end)))
+    some = with_unknown_initial_values(some) if late else some
+    findings = exhaustive.decide(some, budget)
+    if findings.broken or findings.undecided or 0 not in findings.orders:
+        return begun[:0], {}
+    entry_of = dict(zip(part.actions.operation[begun].tolist(), begun.tolist(), strict=True))
+    order = np.array([entry_of[operation] for operation in findings.orders[0].tolist()], np.int64)
+    if part.actions.calls is not None or (part.actions.effect[order] == COMPUTED).any():
+        return order, {}
+    values, current = {}, int(part.initial[0]) if not late else ANY
+    for entry in order.tolist():
+        a = part.actions
+        current = (
+            int(a.effect[entry]) if a.effect[entry] != ANY else int(a.equals[entry]) if current == ANY else current
+        )
+        values[entry] = a.values.text(current) if current not in (ANY, ABSENT) else "nil"
+    return order, values
+
+
+def _points(part: Subhistories, order: Int64, until: int) -> list[int]:
+    """Rising linearization points within the operations' intervals. Operations that share a gap are spread evenly."""
+    a = part.actions
+    if not len(order):
+        return []
+    start, end = a.start[order], np.minimum(a.end[order], until)
+    earliest = np.maximum.accumulate(np.where(start == BEGINNING, end, start))
+    latest = np.maximum(np.minimum.accumulate(end[::-1])[::-1], earliest)
+    first = np.flatnonzero(np.append(True, (np.diff(earliest) != 0) | (np.diff(latest) != 0)))
+    sharing = np.repeat(np.diff(np.append(first, len(order))), np.diff(np.append(first, len(order))))
+    turn = np.arange(len(order)) - np.repeat(first, np.diff(np.append(first, len(order)))) + 1
+    points = earliest + ((latest - earliest) * (turn / (sharing + 1))).astype(np.int64)
+    rising: list[int] = np.minimum(np.maximum.accumulate(points), latest).tolist()
+    return rising
+
+
+def _choose_shown(part: Subhistories, by_start: Int64, culprit: int, order: Int64) -> Sequence[int]:
+    """The entries to show: the culprit, the write that it needs, and those that overlap it or ended just before."""
+    a = part.actions
+    wanted = a.equals[culprit]
+    writes = np.flatnonzero((a.effect == wanted) & (a.start <= a.end[culprit])) if wanted != ANY else by_start[:0]
+    source = writes[order_by(a.start[writes])][-1:].tolist()
+    if source and source[0] in order.tolist():  # Also show the write that replaced it.
+        behind = order[order.tolist().index(source[0]) + 1 :]
+        source += behind[a.effect[behind] != ANY][:1].tolist()
+    nearest = by_start[order_by(-np.minimum(a.end[by_start], a.end[culprit]))][:MAX_SHOWN].tolist()
+    chosen = list(dict.fromkeys([culprit, *source, *nearest]))[:MAX_SHOWN]
+    return list(by_start[isin(by_start, chosen)].tolist())
+
+
+def _operation(part: Subhistories, entry: int, until: int) -> dict[str, Any]:
+    a, history = part.actions, part.history
+    operation = int(a.operation[entry])
+    start, end = int(a.start[entry]), int(a.end[entry])
+    return {
+        "client": history.client(operation),
+        "text": history.brief(operation),
+        "event": history.event(operation, completed=history.operations.outcome[operation] != Outcome.INFO),
+        "start": None if start == BEGINNING else start,
+        "end": end if end <= until else None,
+    }

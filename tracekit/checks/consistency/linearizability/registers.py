@@ -1,0 +1,377 @@
+"""Linearizability of registers with unique values, where each read identifies the write that it saw.
+
+In a linearization, the operations of one value form a contiguous *cluster* that starts with its write. The *zone* of a
+cluster lies between its earliest completion and its latest invocation (Gibbons & Korach 1997)::
+
+    time   0        10        20        30        40        50
+    c1     |-write 1-|
+    c2                        |-write 2-|
+    c3                                            |-read 1--|
+
+    zone of 1        |----------------------------|       forward: the register holds 1 all this time
+    zone of 2                 |---------|                 backward: it holds 2 at some point in here
+
+The backward zone of 2 lies inside the forward zone of 1, so this history is not linearizable. If the read had begun at
+25, the zone of 1 would end there, and the write of 2 could take effect just afterward.
+
+In general, a linearization exists exactly if no read precedes its write and the relation "an operation of this value
+precedes one of that value" is acyclic. With one clock, any cycle implies a cycle of two values, so sorting the zones
+decides all keys at once in O(n log n). If clocks may differ (see `skewed`), program order adds edges that no zone
+captures, and the values are sorted topologically instead.
+
+In both cases the culprit is the read whose response first makes the history non-linearizable.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.checks.consistency.findings import Broken, Findings, keeps_orders
+from tracekit.checks.consistency.history import BEFORE, READS_FROM, Tie
+from tracekit.checks.consistency.linearizability.search.sweep import previous
+from tracekit.checks.consistency.subhistories import Subhistories, each_key, select_entries, single_key
+from tracekit.execution import Budget
+from tracekit.history.models import ABSENT, ANY
+from tracekit.history.operations import NEVER
+from tracekit.kernels.engine import kernels
+from tracekit.order.happens_before import SAME_PROCESS
+from tracekit.results import Violation
+
+INITIAL_WRITE_TIME = -(2**63)
+"""The time of the implicit write of the initial value. It precedes even `BEGINNING`."""
+
+SETUP_STEPS = 5000
+"""The budget steps charged for judging a key, however few operations it has."""
+
+LATEST_END = 2**62
+"""An end time later than every start, to which a skew can be added without overflow."""
+
+
+def written_once(subhistories: Subhistories) -> Bool:
+    """Shape (keys,): the keys that are registers with unique values.
+
+    All their operations are plain writes and reads, no value is written twice, and nobody writes the initial value. A
+    read that would accept two values (an absent key or "") can meet only one of them.
+    """
+    a, key = subhistories.actions, subhistories.key
+    if a.calls is not None:
+        return np.zeros(len(subhistories), np.bool_)
+    write = (a.effect >= 0) & (a.equals == ANY) & (a.differs == ANY)
+    read = (a.effect == ANY) & (a.equals != ANY) & (a.differs == ANY)
+    once = ~subhistories.having(~(write | read) | (write & (a.effect == subhistories.initial[key])))
+    ambiguous = a.or_equals != ANY
+    if ambiguous.any():
+        empty = subhistories.having(write & (a.effect == a.equals[ambiguous][0]))
+        once[key[ambiguous & (empty | (subhistories.initial != ABSENT))[key]]] = False
+    size = max(len(a.values), 1)
+    pairs = np.sort(key[write] * size + a.effect[write])
+    once[pairs[1:][pairs[1:] == pairs[:-1]] // size] = False
+    return once
+
+
+def decide(subhistories: Subhistories, skew: int = 0) -> Findings:
+    """Judges keys that are all `written_once`.
+
+    skew: how far clocks may differ. It is used only if the subhistories have program order.
+    """
+    if subhistories.program is None:
+        return _by_zones(subhistories)
+    broken = {}
+    for key, part in each_key(subhistories):
+        if not _has_order(part, skew):
+            last = int(part.actions.operation[np.argmax(np.where(part.actions.end == NEVER, -1, part.actions.end))])
+            broken[key] = Broken(last, partial(_find_stale_read, part, skew))
+    return Findings(broken)
+
+
+@immutable
+class Clusters:
+    """The write of each key and value, together with its reads.
+
+    Attributes
+    ----------
+    cluster: int64, shape (k,): the cluster of each operation; -1 for a read of a value that nobody wrote.
+    writer: the write of each cluster. The last clusters, one per key, are the initial values and have -1.
+    writes: shape (k,): which operations are writes.
+    """
+
+    cluster: Int64
+    writer: Int64
+    writes: Bool
+
+
+def clusters_of(subhistories: Subhistories) -> Clusters:
+    """Finds the clusters of keys that are all `written_once`. O(n log n)."""
+    a, key = subhistories.actions, subhistories.key
+    writes = a.effect != ANY
+    value = np.where(writes, a.effect, a.equals)
+    value[~writes & (a.or_equals != ANY)] = ABSENT
+    written, size = np.flatnonzero(writes), max(len(a.values), 1)
+    is_initial = value == subhistories.initial[key]
+    if size > 16 * len(key):  # One key of many has few of the values.
+        value, size = factorize(value)[1], len(key) + 1
+    # A table lookup is five times faster than a binary search, and is right unless keys share a value.
+    table = np.full(size, -1, np.int32)
+    table[value[written]] = np.arange(len(written), dtype=np.int32)
+    cluster = table[value].astype(np.int64)
+    missed = np.flatnonzero((cluster >= 0) & (np.append(key[written], -1)[cluster] != key))
+    if len(missed):
+        names, wanted = key[written] * size + value[written], key[missed] * size + value[missed]
+        order = order_by(names)
+        place = order[np.searchsorted(names[order][:-1], wanted)]
+        cluster[missed] = np.where(names[place] == wanted, place, -1)
+    cluster[is_initial] = len(written) + key[is_initial]
+    return Clusters(cluster, np.concatenate([written, np.full(len(subhistories), -1, np.int64)]), writes)
+
+
+@immutable
+class _Zones:
+    """The zones of all keys, and the conflicts among them.
+
+    Attributes
+    ----------
+    wrong: the reads that are wrong on their own, because their value was never written or only after they ended.
+    one, two: shape (keys,): the first two clusters that precede each other, or -1.
+    low, high: for each cluster, its earliest completion and its latest invocation.
+    last: for each cluster, the operation that began last.
+    count: shape (keys,): the number of wrong reads and conflicting values.
+    order: the clusters that have operations, sorted by their zones.
+    """
+
+    clusters: Clusters
+    wrong: Int64
+    one: Int64
+    two: Int64
+    low: Int64
+    high: Int64
+    last: Int64
+    count: Int64
+    order: Int64
+
+
+def _zones_of(subhistories: Subhistories) -> _Zones:
+    a, key, n, keys = subhistories.actions, subhistories.key, len(subhistories.key), len(subhistories)
+    clusters = clusters_of(subhistories)
+    cluster, writer = clusters.cluster, clusters.writer
+    run = kernels("linearizability_zones", work=2 * n)
+    low, high = np.full((2, len(writer)), INITIAL_WRITE_TIME, np.int64)
+    last = np.full(len(writer), -1, np.int64)
+    run.zones(a.start, a.end, writer, cluster, low, high, last)
+    wrong = np.flatnonzero(cluster < 0)
+    cluster_key = np.concatenate([key[writer[: len(writer) - keys]], np.arange(keys)])
+    # Sort by time, with forward zones after backward ones. Clusters are numbered by their writes, so almost sorted.
+    used = np.flatnonzero(last >= 0)
+    order = used[order_by(np.minimum(low, high)[used], (low < high)[used])]
+    one, two = (np.full(keys, -1, np.int64) for _ in range(2))
+    count = np.zeros(keys, np.int64)
+    run.conflicts(order, cluster_key, low, high, one, two, count)
+    return _Zones(clusters, wrong, one, two, low, high, last, count + np.bincount(key[wrong], minlength=keys), order)
+
+
+def _by_zones(subhistories: Subhistories) -> Findings:
+    a, key, zones = subhistories.actions, subhistories.key, _zones_of(subhistories)
+    breaks, clashes = np.full(len(subhistories), -1, np.int64), np.flatnonzero(zones.one >= 0)
+    one, two = zones.one[clashes], zones.two[clashes]
+    breaks[clashes] = zones.last[np.where(zones.high[one] >= zones.high[two], one, two)]
+    breaks[key[zones.wrong[::-1]]] = zones.wrong[::-1]
+    broken = {
+        k: Broken(int(a.operation[breaks[k]]), partial(_find_stale_read_of_key, subhistories, k), int(zones.count[k]))
+        for k in np.flatnonzero(zones.count).tolist()
+    }
+    if broken or not keeps_orders(subhistories):
+        return Findings(broken)
+    # The linearization has the clusters in order, each with its write first and its reads by start time.
+    rank = np.zeros(len(zones.low), np.int64)
+    rank[zones.order] = np.arange(len(zones.order))
+    order = order_by(key, rank[zones.clusters.cluster], ~zones.clusters.writes, a.start)
+    parts = np.split(a.operation[order], np.flatnonzero(np.diff(key[order])) + 1)
+    return Findings(orders=dict(zip(unique(key).tolist(), parts, strict=False)))
+
+
+def _has_order(subhistories: Subhistories, skew: int) -> bool:
+    """Whether the clusters of one key can be ordered, given program order and the skew."""
+    clusters, before, a = clusters_of(subhistories), previous(subhistories), subhistories.actions
+    of = clusters.cluster
+    writer = clusters.writer[of]
+    ends = np.where(a.end == NEVER, NEVER, np.minimum(a.end, LATEST_END) + skew)
+    follows = np.flatnonzero(before >= 0)
+    same = of[follows] == of[before[follows]]
+    early = (writer >= 0) & (ends < np.append(a.start, INITIAL_WRITE_TIME)[writer])
+    if (of < 0).any() or early.any() or clusters.writes[follows[same]].any():
+        return False
+    used, place = factorize(of)
+    n, zone = len(used), np.stack([np.full(len(used), NEVER), np.full(len(used), INITIAL_WRITE_TIME)], axis=1)
+    np.minimum.at(zone[:, 0], place, ends)
+    np.maximum.at(zone[:, 1], place, a.start)
+    zone[clusters.writer[used] < 0, 0] = INITIAL_WRITE_TIME  # The initial value precedes everything.
+    source, target = place[before[follows[~same]]], place[follows[~same]]
+    by_source = order_by(source)
+    first = np.searchsorted(source[by_source], np.arange(n + 1))
+    waits = np.bincount(target, minlength=n).astype(np.int64)
+    sorting = np.stack([order_by(zone[:, side]) for side in (0, 1)], axis=1)
+    run = kernels("linearizability_values", work=4 * len(subhistories.key))
+    free, order = np.zeros(n, np.int64), np.zeros(n, np.int64)
+    placed: int = run.values_order(zone, sorting, first, target[by_source], waits, free, order)
+    return placed == n
+
+
+def _find_stale_read_of_key(subhistories: Subhistories, key: int, budget: Budget) -> Violation:
+    return _find_stale_read(single_key(subhistories, key), 0, budget)
+
+
+def _find_stale_read(subhistories: Subhistories, skew: int, budget: Budget) -> Violation:
+    """The violation of one key: the first read that cannot be explained, and what had replaced its value."""
+    time = _time_of_first_violation(subhistories, skew, budget)
+    then = _prefix(subhistories, time, skew)
+    clusters, answered = clusters_of(then), (then.actions.end == time) & (then.actions.effect == ANY)
+    for read in np.flatnonzero(answered).tolist():
+        own, operation = int(clusters.cluster[read]), int(then.actions.operation[read])
+        writer = int(clusters.writer[own]) if own >= 0 else -1
+        guessed = writer < 0 and subhistories.history.choice_or_default.initial in (None, "any")
+        if guessed and subhistories.initial[0] != ABSENT and np.count_nonzero(clusters.cluster == own) == 1:
+            # Nobody else read this value, so it is unlikely to be the initial one.
+            return subhistories.history.unwritten(operation)
+        if own < 0 or (writer >= 0 and _after(then, np.arange(len(answered)) == read, skew)[writer]):
+            return subhistories.history.unwritten(operation)
+        if steps := _overwrite_chain(then, clusters, read, skew):
+            return _describe_stale_read(then, clusters, steps, operation)
+    last = int(
+        subhistories.actions.operation[
+            np.argmax(np.where(subhistories.actions.end == NEVER, -1, subhistories.actions.end))
+        ]
+    )
+    text = f"No order of the values of {subhistories.history.object_name(last)} explains the reads."
+    return subhistories.history.violation("stale-read", text, last, (), (), subhistories.history.facts(last))
+
+
+def _time_of_first_violation(subhistories: Subhistories, skew: int, budget: Budget) -> int:
+    """The earliest time by which the key's history has no linearization; a later one if the budget runs out."""
+    once = SETUP_STEPS + 3 * len(subhistories.key)
+    ends = unique(subhistories.actions.end[subhistories.actions.end != NEVER])
+    if subhistories.program is None:
+        time = int(ends[-1])
+        while budget.left > 0 and (noticed := _time_of_some_violation(_prefix(subhistories, time, 0))) is not None:
+            time = noticed - 1
+            budget.take(once)
+        return time + 1
+    low, high = -1, len(ends) - 1
+    while high - low > 1 and budget.left > 0:
+        middle = (low + high) // 2
+        budget.take(once)
+        holds = _has_order(_prefix(subhistories, int(ends[middle]), skew), skew)
+        low, high = (middle, high) if holds else (low, middle)
+    return int(ends[high])
+
+
+def _time_of_some_violation(subhistories: Subhistories) -> int | None:
+    """Some time by which one key's history certainly has no linearization; None if it has one."""
+    zones, a = _zones_of(subhistories), subhistories.actions
+    if not zones.count[0]:
+        return None
+    times = a.end[zones.wrong].tolist()
+    if zones.one[0] >= 0:
+        # Each of the two values has an operation that began after the other's first completion. A write counts from its
+        # invocation, and a read from its completion.
+        there, of = np.where(a.effect == ANY, a.end, a.start), zones.clusters.cluster
+        pair = int(zones.one[0]), int(zones.two[0])
+        times.append(max(there[(of == c) & (a.start > zones.low[d])].min() for c, d in (pair, pair[::-1])))
+    return int(min(times))
+
+
+def _overwrite_chain(subhistories: Subhistories, clusters: Clusters, read: int, skew: int) -> list[tuple[int, int]]:
+    """Why a read is stale, as (earlier, later) pairs from the read back to its write; empty if it is not stale."""
+    a, of, own = subhistories.actions, clusters.cluster, clusters.cluster[read]
+    initial, began_before = clusters.writer[own] < 0, _before(subhistories, read, skew)
+    levels = [of == own]
+    while True:
+        reached = np.ones(len(of), np.bool_) if initial and len(levels) == 1 else _after(subhistories, levels[-1], skew)
+        following = isin(of, of[reached]) & ~np.logical_or.reduce(levels)
+        newer = np.flatnonzero(following & began_before)
+        if len(newer):
+            break
+        if not following.any():
+            return []
+        levels.append(following)
+    # The clearest proof is a write between the one that was read and the read. Prefer the last such write.
+    between = order_by((clusters.writes & reached)[newer], a.start[newer])
+    proof = int(newer[between[-1]])
+    steps, later = [(proof, read)], _pick(reached & (of == of[proof]), clusters.writes, a.start)
+    for back in range(len(levels) - 1, -1, -1):
+        if back == 0 and initial:
+            break  # The initial value precedes everything.
+        earlier = _pick(levels[back] & _before(subhistories, later, skew), clusters.writes, a.start)
+        steps.append((earlier, later))
+        if back:
+            later = _pick((of == of[earlier]) & _after(subhistories, levels[back - 1], skew), clusters.writes, a.start)
+    return steps
+
+
+def _describe_stale_read(
+    subhistories: Subhistories, clusters: Clusters, steps: list[tuple[int, int]], read: int
+) -> Violation:
+    """Describes a stale read. steps: the result of `_overwrite_chain`."""
+    history, op, program = subhistories.history, subhistories.actions.operation, subhistories.program
+    replaced = int(clusters.writer[clusters.cluster[steps[0][0]]])
+    who, newer = history.who(op[replaced]), history.value(op[replaced])
+    subject = "it" if who == history.who(read) else who
+    initial = len(steps) == 1 or clusters.writer[clusters.cluster[steps[-1][0]]] < 0
+    change = f"written {newer}" if initial else f"replaced it with {newer}"
+    text = f"{history.did(read)}, but {subject} had already {change}."
+    if any(entry != replaced for entry in (steps[0][0], *(later for _, later in steps[1:]))):
+        clauses = [
+            f"{history.name(op[one])} finished before {history.name(op[other])} started" for one, other in steps[::-1]
+        ]
+        text += f" {'; '.join(clauses)}."
+    ties: list[Tie] = []
+    for one, other in steps:
+        same = program is not None and program[one, 0] == program[other, 0] >= 0
+        ties.append((op[one], op[other], SAME_PROCESS if same else BEFORE))
+    shown = dict.fromkeys(entry for step in steps for entry in step)
+    for entry in [*shown]:
+        writer = int(clusters.writer[clusters.cluster[entry]])
+        if writer >= 0 and writer != entry:
+            shown[writer] = None
+            ties.append((op[writer], op[entry], READS_FROM))
+    facts = history.facts(read) | {"values": [history.value(read), newer]}
+    return history.violation("stale-read", text, read, op[list(shown)].tolist(), ties, facts)
+
+
+def _pick(chosen: Bool, writes: Bool, start: Int64) -> int:
+    """Picks one of the chosen operations: a write if there is one, else the one that began first."""
+    entries = np.flatnonzero(chosen)
+    return int(entries[order_by(~writes[entries], start[entries])[0]])
+
+
+def _after(subhistories: Subhistories, chosen: Bool, skew: int) -> Bool:
+    """The operations that certainly follow at least one of the chosen ones."""
+    a, done = subhistories.actions, chosen & (subhistories.actions.end != NEVER)
+    later: Bool = a.start > np.minimum(a.end[done], LATEST_END).min(initial=LATEST_END) + skew
+    if subhistories.program is not None:
+        client, turn = subhistories.program.T
+        first = np.full(int(client.max()) + 2, NEVER)
+        np.minimum.at(first, client[done], turn[done])
+        later |= (client >= 0) & (turn > first[client])
+    return later
+
+
+def _before(subhistories: Subhistories, entry: int, skew: int) -> Bool:
+    """The operations that certainly precede an entry."""
+    a = subhistories.actions
+    earlier: Bool = np.minimum(a.end, LATEST_END) + skew < a.start[entry]
+    if subhistories.program is not None and subhistories.program[entry, 0] >= 0:
+        client, turn = subhistories.program.T
+        earlier |= (client == client[entry]) & (turn < turn[entry]) & (a.end != NEVER)
+    return earlier
+
+
+def _prefix(subhistories: Subhistories, time: int, skew: int) -> Subhistories:
+    """The history up to a time. Writes that were open then stay open, and open reads are dropped."""
+    a = subhistories.actions
+    part = select_entries(subhistories, np.where(a.effect == ANY, a.end <= time, a.start <= time + skew))
+    end = np.where(part.actions.end > time, NEVER, part.actions.end)
+    return replace(part, actions=replace(part.actions, end=end))

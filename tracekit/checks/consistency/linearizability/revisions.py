@@ -1,0 +1,132 @@
+"""Registers whose store numbers its changes, as etcd does: checks the one order that these revisions allow.
+
+Updates of a key are sorted by revision, and every other operation follows the last update that is not newer than what
+it saw. If every response is right in that order and it respects real time, it is a linearization, no matter where the
+numbers came from. If not, the revisions may be wrong, so the key goes to the other methods unless the user asserts
+them. O(n log n).
+
+An update that never completed has no revision. If a read saw a value that only this update can have written, it is
+placed right before the first such read.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, order_by, unique
+from tracekit.base.statements import Link, Statement
+from tracekit.checks.consistency.findings import Broken, Findings, broken_by
+from tracekit.checks.consistency.subhistories import Subhistories
+from tracekit.history.models import ABSENT, ANY, COMPUTED
+from tracekit.history.models.alarm import OutOfTime
+from tracekit.history.operations import NEVER
+
+BEFORE_ALL = -(2**63)
+"""The revision given to a read of the initial value that has none."""
+
+
+def decide(subhistories: Subhistories) -> Findings:
+    """Judges keys in revision order. Declines keys that lack revisions, and those that fail unless it is asserted."""
+    history, keys = subhistories.history, unique(subhistories.key).tolist()
+    column, completion = history.execution.trace.get("history.revision"), history.operations.completion
+    if not keys or column is None or column.texts is not None or column.values.dtype.kind != "i":
+        return Findings(declined=frozenset(keys))
+    number, known = column.values[completion].astype(np.int64), (completion >= 0) & column.present[completion]
+    by_key = order_by(subhistories.key)
+    bounds = np.searchsorted(subhistories.key[by_key], np.arange(len(subhistories) + 1))
+    broken, orders, declined = dict[int, Broken](), dict[int, Int64](), set[int]()
+    for key in keys:
+        entries = by_key[bounds[key] : bounds[key + 1]]
+        of = subhistories.actions.operation[entries]
+        outcome = _judge_key(subhistories, entries, number[of], known[of])
+        if outcome is None:
+            declined.add(key)
+        elif isinstance(outcome, Broken):
+            broken[key] = outcome
+        else:
+            orders[key] = subhistories.actions.operation[outcome]
+    if history.choice is None or not history.choice.revision_asserts:
+        against = {"against_revisions": [subhistories.names[key] for key in list(broken)[:100]]} if broken else {}
+        return Findings(orders=orders, declined=frozenset(declined | broken.keys()), facts=against)
+    return Findings(broken, orders=orders, declined=frozenset(declined))
+
+
+def _judge_key(subhistories: Subhistories, entries: Int64, revision: Int64, known: Bool) -> Broken | Int64 | None:
+    a = subhistories.actions
+    ended = a.end[entries] != NEVER
+    change = a.effect[entries] != ANY
+    initial = ~change & ~known & (a.equals[entries] == subhistories.initial[subhistories.key[entries[0]]])
+    revision = np.where(initial, BEFORE_ALL, revision)
+    if (a.differs[entries] != ANY).any() or (ended & ~known & ~initial).any():
+        return None
+    numbers = np.sort(revision[ended & change])
+    if (numbers[1:] == numbers[:-1]).any():
+        return None
+    done = np.flatnonzero(ended)
+    order = entries[done[order_by(revision[done], ~change[done], a.start[entries[done]])]]
+    return _replay(subhistories, order, entries[~ended])
+
+
+def _replay(subhistories: Subhistories, order: Int64, unanswered: Int64) -> Broken | Int64 | None:
+    """Replays the operations in order, inserts open writes where they were seen, and checks real time."""
+    a = subhistories.actions
+    equals, either, effect, argument = (c.tolist() for c in (a.equals, a.or_equals, a.effect, a.argument))
+    writes: dict[int, list[int]] = {}
+    for entry in unanswered[order_by(-a.start[unanswered])].tolist():
+        if equals[entry] == ANY and effect[entry] >= 0:
+            writes.setdefault(effect[entry], []).append(entry)  # The write that began first is used first.
+    state, last = int(subhistories.initial[subhistories.key[order[0]]]) if len(order) else ABSENT, -1
+    placed: list[int] = []
+    for entry in order.tolist():
+        wanted = equals[entry]
+        if wanted != ANY and state != wanted and (either[entry] == ANY or state != either[entry]):
+            if not writes.get(wanted):
+                # Some other open update may have produced this value. Leave that case to the other methods.
+                return None if len(unanswered) else _describe_wrong_read(subhistories, entry, last, state)
+            last = writes[wanted].pop()
+            placed.append(last)
+            state = wanted
+        placed.append(entry)
+        if effect[entry] == COMPUTED:
+            try:
+                after = a.values.successors(state, argument[entry])
+            except OutOfTime:
+                return None
+            if not after:
+                return None
+            state, last = after[0], entry
+        elif effect[entry] != ANY:
+            state, last = effect[entry], entry
+    sequence = np.array(placed, np.int64)
+    late = _find_inversion(a.start[sequence], a.end[sequence])
+    if late is None:
+        return sequence
+    return (
+        None if len(unanswered) else _describe_inversion(subhistories, int(sequence[late[0]]), int(sequence[late[1]]))
+    )
+
+
+def _find_inversion(start: Int64, end: Int64) -> tuple[int, int] | None:
+    """The positions of two operations of which the earlier one began after the later one ended."""
+    latest = np.maximum.accumulate(start)
+    wrong = np.flatnonzero(end < latest)
+    if not len(wrong):
+        return None
+    later = int(wrong[np.argmin(end[wrong])])
+    return int(np.argmax(start[: later + 1])), later
+
+
+def _describe_wrong_read(subhistories: Subhistories, entry: int, last: int, state: int) -> Broken:
+    history, operation = subhistories.history, subhistories.actions.operation[entry]
+    was = subhistories.actions.values.text(state)
+    text = f"{history.did(operation)}, but {history.object_name(operation)} was {was} at that point in revision order."
+    later = Statement(Link.REVISION, "has a later revision than the other", tie="has a later revision than {}")
+    ties = () if last < 0 else ((last, entry, later),)
+    return broken_by(subhistories, "against-revisions", text, {last, entry} - {-1}, breaks=entry, ties=ties)
+
+
+def _describe_inversion(subhistories: Subhistories, first: int, second: int) -> Broken:
+    name = subhistories.history.name
+    one, other = subhistories.actions.operation[[second, first]]
+    text = f"{name(one)} finished before {name(other)} started, but has the later revision."
+    return broken_by(subhistories, "against-revisions", text, (second, first), breaks=first)

@@ -1,0 +1,173 @@
+"""Minimizes a counterexample to a *core*: a few operations that have no linearization on their own.
+
+The history is cut shortly before the violation. The part before the cut is summarized by the states that were possible
+there, and an operation that was open at the cut may take effect at any time or never. Among the later operations, those
+of the core keep their times and responses. The others are *relaxed*: they may take effect at any time or never, with
+any response. None is deleted, because a read would then be wrong merely for lack of its write.
+
+The core has no linearization from any of those states, but would have one if any of its operations were relaxed too.
+The cut is the latest of a few candidates (16 events before the violation, 64, 256, ...) that still fails.
+
+Relaxing never makes a history less linearizable, so an operation that one pass must keep is also needed later. Passes
+over halves, quarters and so on, down to single operations, therefore end with a minimal core.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.immutable import immutable, immutable_value
+from tracekit.checks.consistency.linearizability.search.sweep import MEMORY, Stuck, from_states, states_at, timeline
+from tracekit.checks.consistency.subhistories import Subhistories, select_entries, without_unobserved
+from tracekit.execution import Budget
+from tracekit.history.models import ANY, COMPUTED, States
+from tracekit.history.operations import BEGINNING, NEVER
+
+NEAREST = 16
+"""The number of events between the violation and the first cut that is tried."""
+
+ATTEMPT_MEMORY = 2**26
+"""The memory limit for the configurations of one attempt, in bytes."""
+
+MAX_STATES = 100
+"""A cut with more possible states than this explains nothing, so an earlier one is used."""
+
+
+@immutable_value
+class Core:
+    """Why a key has no linearization. Operations are entries of `Subhistories.actions`.
+
+    Attributes
+    ----------
+    entries: the core, sorted by completion. The last one is the operation that could not be linearized.
+    relaxed: the other operations that were open at the cut or began after it.
+    states: the codes of the states that were possible at the cut.
+    completed: the number of the key's operations that completed before the cut.
+    minimal: whether the budget was enough to prove the core minimal.
+    """
+
+    entries: tuple[int, ...]
+    relaxed: tuple[int, ...]
+    states: tuple[int, ...]
+    completed: int
+    minimal: bool
+
+
+def core_of(
+    subhistories: Subhistories, stuck: Stuck, budget: Budget, scale: int, nearest: int = NEAREST
+) -> Core | None:
+    """The core of a violated key; None if the limits allow nothing smaller than the whole history.
+
+    scale: see `exhaustive.decide`. nearest: the distance of the first cut from the violation, in events.
+    """
+    part, entries = _until(subhistories, stuck)
+    events = timeline(part)
+    place = int(np.flatnonzero(events == 2 * int(np.flatnonzero(entries == stuck.entry)[0]) + 1)[0])
+    invoked, completed = (np.full(len(entries), len(events) + 1, np.int64) for _ in range(2))
+    for kind, places in ((0, invoked), (1, completed)):
+        of_kind = np.flatnonzero((events & 1 == kind) & (np.arange(len(events)) <= place))
+        places[events[of_kind] >> 1] = of_kind
+    # This includes later completions with the same timestamp.
+    open_then = np.where(completed > place, NEVER, part.actions.end)
+    part = replace(part, actions=replace(part.actions, end=open_then))
+    cuts = sorted({max(0, place - nearest * 4**power) for power in range(14)})
+    for cut, states in sorted(states_at(part, cuts, budget, MEMORY, scale).items(), reverse=True):
+        if len(states) > MAX_STATES and cut:
+            continue
+        live = completed >= cut
+        window = _Window(select_entries(part, live), np.flatnonzero(live), states, budget, scale)
+        kept = (invoked >= cut)[live]
+        if window.breaks(kept):
+            kept, minimal = _minimize(window, kept)
+            chosen = window.entries[kept]
+            chosen = chosen[order_by(completed[chosen])]
+            return Core(
+                tuple(entries[chosen].tolist()),
+                tuple(entries[window.entries[~kept]].tolist()),
+                tuple(states),
+                int((completed < cut).sum()),
+                minimal,
+            )
+    return None
+
+
+def _until(subhistories: Subhistories, stuck: Stuck) -> tuple[Subhistories, Int64]:
+    """The operations on the key that began by the time of the violation."""
+    a = subhistories.actions
+    entries = np.flatnonzero((subhistories.key == subhistories.key[stuck.entry]) & (a.start <= a.end[stuck.entry]))
+    return select_entries(subhistories, entries), entries
+
+
+@immutable
+class _Window:
+    """The operations after a cut, and the states at the cut. `entries` indexes the history up to the violation."""
+
+    subhistories: Subhistories
+    entries: Int64
+    states: Sequence[int]
+    budget: Budget
+    scale: int
+
+    def breaks(self, kept: Bool) -> bool:
+        """Whether there is still no linearization when all operations but the kept ones are relaxed."""
+        if self.budget.left < 0:
+            return False
+        attempt = without_unobserved(relax(self.subhistories, ~kept))
+        return from_states(attempt, self.states, self.budget, ATTEMPT_MEMORY, self.scale) is False
+
+
+def relax(subhistories: Subhistories, chosen: Bool) -> Subhistories:
+    """Lets the chosen operations take effect at any time or never, with any response."""
+    a = subhistories.actions
+    observers = chosen & (a.effect == ANY)
+    argument = a.argument
+    if isinstance(a.values, States):
+        argument = np.where(chosen, a.values.without_result(argument), argument)
+    loose = replace(
+        a, argument=argument, start=np.where(chosen, BEGINNING, a.start), end=np.where(chosen, NEVER, a.end)
+    )
+    kept = ~observers
+    program = subhistories.program
+    if program is not None:
+        program = np.where(chosen[:, None], -1, program)
+    elif a.calls is None and not (chosen & (a.effect == COMPUTED)).any():
+        kept &= ~_superfluous(subhistories, chosen & ~observers)
+    return select_entries(replace(subhistories, actions=loose, program=program), kept)
+
+
+def _superfluous(subhistories: Subhistories, chosen: Bool) -> Bool:
+    """The relaxed assignments that are not needed.
+
+    Between two operations of the core, a shortest path from one value to another uses no assignment twice. So one copy
+    of an assignment for each gap around the core's operations is enough.
+    """
+    a = subhistories.actions
+    gaps = int((~chosen).sum()) + 1
+    places = np.flatnonzero(chosen)
+    rows = np.stack([a.equals, a.or_equals, a.differs, a.effect], axis=1)[places]
+    _, kind = np.unique(rows, axis=0, return_inverse=True)
+    kind = kind.reshape(-1)
+    order = order_by(kind)
+    first = np.searchsorted(kind[order], kind[order])
+    too_many = np.zeros(len(subhistories.key), np.bool_)
+    too_many[places[order[np.arange(len(order)) - first >= gaps]]] = True
+    return too_many
+
+
+def _minimize(window: _Window, kept: Bool) -> tuple[Bool, bool]:
+    """Relaxes halves, quarters and so on down to single operations, as long as the rest still fails."""
+    kept = kept.copy()
+    size = len(kept)
+    while size > 1:
+        size = -(-size // 2)
+        candidates = np.flatnonzero(kept)
+        for first in range(0, len(candidates), size):
+            fewer = kept.copy()
+            fewer[candidates[first : first + size]] = False
+            if window.breaks(fewer):
+                kept = fewer
+    return kept, window.budget.left >= 0

@@ -1,0 +1,232 @@
+"""The general method for any model: follows every order that may explain a key, until none is left.
+
+For a model of one value, the search is the dynamic programming over frontiers of Lee & Mathur, "Fixed Parameter
+Tractable Linearizability Monitoring", PLDI 2026. It visits O(n 2^k k) states if k operations are pending at once.
+"""
+
+from __future__ import annotations
+
+import itertools
+from functools import partial
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.threads import parallel_map
+from tracekit.checks.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
+from tracekit.checks.consistency.history import BEFORE, Tie, either
+from tracekit.checks.consistency.linearizability.search.core import core_of
+from tracekit.checks.consistency.linearizability.search.narrow import follow
+from tracekit.checks.consistency.linearizability.search.sweep import (
+    MEMORY,
+    Stuck,
+    Sweep,
+    open_at_once,
+    timeline,
+    words_of,
+)
+from tracekit.checks.consistency.subhistories import Subhistories, of_keys, select_entries
+from tracekit.execution import Budget
+from tracekit.history.models import ABSENT, ANY, COMPUTED
+from tracekit.order.happens_before import SAME_PROCESS
+from tracekit.results import Violation
+from tracekit.trace.memory import installed
+
+MAX_SHOWN = 12
+"""A witness shows only this many of a core's last operations. Its facts name them all."""
+
+COUNTS_BEFORE = ("operations_before", "completed_before")
+"""The facts of a violation that count operations from the beginning of its key."""
+
+SHARD, SHARD_MEMORY = 50_000, 2**26
+"""From twice this many operations on, the keys are divided into shards of about this size for all processors.
+The configurations of each may take this many bytes.
+"""
+
+FIRST_SHARE = 0.25
+"""The part of the budget that the shards share. The keys for which that is too little are searched again in turn."""
+
+LOGGED = 10_000
+"""Searches of up to this many operations log the path to every configuration, for certificates."""
+
+
+def decide(subhistories: Subhistories, budget: Budget, memory: int = MEMORY, scale: int = 1) -> Findings:
+    """Judges every key. It is exponential in the number of operations that are open at once.
+
+    memory: the bytes that configurations may take. A budget above one minute raises this, up to half of the machine's.
+    scale: multiplies the work estimate that decides whether kernels are compiled. Tests set it.
+    """
+    memory = max(memory, min(int(memory * budget.seconds / 60), installed() // 2))
+    a, total = subhistories.actions, len(subhistories.key)
+    findings, widest, peak, rest = Findings(), 0, 1, subhistories
+    # Appends and step functions need Python for each new state, so they gain nothing from threads.
+    if total >= 2 * SHARD and not subhistories.with_orders and a.calls is None and (a.argument == ANY).all():
+        done = _search_shards(subhistories, budget)
+        undecided = [key for one in done for key in one.undecided]
+        findings = Findings({key: broken for one in done for key, broken in one.broken.items()})
+        widest, peak = max((one.widest for one in done), default=0), max((one.peak for one in done), default=1)
+        rest = of_keys(subhistories, isin(np.arange(len(subhistories)), undecided)) if done else subhistories
+    last = _search(rest, budget, memory, scale, total)
+    method = f"search ({_why(subhistories)}; {max(widest, last.widest)} pending at once)"
+    return findings | Findings(
+        last.broken,
+        last.undecided,
+        last.orders,
+        {"search": (method, int(np.count_nonzero(subhistories.sizes)))},
+        facts={"configurations": max(peak, last.peak)} if total else {},
+    )
+
+
+@immutable
+class _Searched:
+    """What `Findings` says about some keys, and the most operations and configurations that one had at once."""
+
+    broken: dict[int, Broken]
+    undecided: dict[int, Undecided]
+    orders: dict[int, Int64]
+    widest: int
+    peak: int
+
+
+def _search_shards(subhistories: Subhistories, budget: Budget) -> list[_Searched]:
+    """Searches groups of keys at the same time; none if there is only one group, or after Ctrl-C.
+
+    The groups and their budgets depend only on the history, so the results do not depend on the machine. A group that
+    ends undecided is not charged, so a hard key still has the whole budget when it is searched again.
+    """
+    ends, total = np.cumsum(subhistories.sizes), len(subhistories.key)
+    cuts = unique(np.append(ends[np.searchsorted(ends, np.arange(SHARD, total, SHARD))], (0, total)))
+    if len(cuts) <= 2:
+        return []
+    by_key = order_by(subhistories.key)
+    shards = [
+        (by_key[start:end], Budget(FIRST_SHARE * budget.left * (end - start) / total))
+        for start, end in itertools.pairwise(cuts.tolist())
+    ]
+
+    def search(shard: tuple[Int64, Budget]) -> _Searched:
+        return _search(select_entries(subhistories, shard[0]), shard[1], SHARD_MEMORY, 1, total)
+
+    try:
+        done = parallel_map(search, shards)
+    except KeyboardInterrupt:
+        for one in (budget, *(share for _, share in shards)):
+            one.interrupted = True
+        return []
+    budget.take(sum(share.steps for (_, share), one in zip(shards, done, strict=True) if not one.undecided))
+    return done
+
+
+def _search(subhistories: Subhistories, budget: Budget, memory: int, scale: int, total: int) -> _Searched:
+    """Searches the keys in turn. total: the operations of all shards."""
+    events = timeline(subhistories)
+    widths = open_at_once(subhistories, events)
+    broken: dict[int, Broken] = {}
+    undecided: dict[int, Undecided] = {}
+    orders: dict[int, Int64] = {}
+    logged, certified = (subhistories.with_orders or total <= most for most in (LOGGED, MAX_CERTIFIED))
+    peak = 1
+    words = np.where(widths > 0, words_of(widths), 0)
+    for chosen in (words == width for width in unique(words[words > 0])):
+        part = of_keys(subhistories, chosen)
+        sweep = Sweep(part, int(widths[chosen].max()), memory, logged, events if part is subhistories else None)
+        for key, outcome in sweep.run(budget, scale):
+            of_key = part
+            if outcome is None:
+                of_key = of_keys(part, np.arange(len(subhistories)) == key)
+                own_sweep = Sweep(of_key, int(widths[key]), memory, logged)
+                outcome = follow(own_sweep, budget, scale)
+                if certified:
+                    orders.update(own_sweep.orders())
+                peak = max(peak, own_sweep.peak)
+            if isinstance(outcome, Undecided):
+                undecided[key] = outcome
+            elif outcome is not None:
+                broken[key] = Broken(
+                    int(of_key.actions.operation[outcome.entry]), partial(_describe_stuck, of_key, outcome, total)
+                )
+        if certified:
+            orders.update(sweep.orders())
+        peak = max(peak, sweep.peak)
+    return _Searched(broken, undecided, orders, int(widths.max(initial=0)), peak)
+
+
+def _why(subhistories: Subhistories) -> str:
+    actions = subhistories.actions
+    if actions.calls is not None:
+        return "a model with a step function"
+    reasons = []
+    if ((actions.equals != ANY) & (actions.effect != ANY)).any() or (actions.differs != ANY).any():
+        reasons.append("cas")
+    if (actions.argument != ANY).any():
+        reasons.append("append")
+    return " and ".join(reasons) or "a value written twice"
+
+
+def _describe_stuck(subhistories: Subhistories, stuck: Stuck, scale: int, budget: Budget) -> Violation:
+    """The violation for an operation that could not take effect anywhere in its interval."""
+    a, values, history = subhistories.actions, subhistories.actions.values, subhistories.history
+    operation, wanted = int(a.operation[stuck.entry]), int(a.equals[stuck.entry])
+    written = (subhistories.key == subhistories.key[stuck.entry]) & ((a.effect == wanted) | (a.effect == COMPUTED))
+    if (
+        wanted not in (ANY, ABSENT, subhistories.initial[subhistories.key[stuck.entry]])
+        and a.effect[stuck.entry] == ANY
+        and not written.any()
+    ):
+        return history.unwritten(operation)
+    core, possible = core_of(subhistories, stuck, budget, scale), [values.text(state) for state in stuck.values]
+    if a.calls is None:
+        why = f"{history.object_name(operation)} was {either(possible)} by then"
+    else:
+        why = either([values.refusal(state, int(a.argument[stuck.entry])) for state in stuck.values[:50]])
+    orders = " in every order that explains the other responses" if stuck.open or len(possible) > 1 else ""
+    text = f"{history.did(operation)}, but {why}{orders}."
+    facts = history.facts(operation) | {
+        f"possible_{'values' if a.calls is None else 'states'}": possible[:20],
+        "operations_before": stuck.before,
+        "open_then": [history.event(a.operation[e]) for e in stuck.open[:20]],
+        "open_then_total": len(stuck.open),
+        "minimal": core is not None and core.minimal,
+    }
+    if core is None:
+        sources = _last_writes(subhistories, [wanted] if wanted != ANY else [], stuck.entry, 2)
+        sources += _last_writes(subhistories, list(stuck.values[:4]), stuck.entry, 1)
+        return history.violation("no-linearization", text, operation, a.operation[sources].tolist(), (), facts)
+    facts |= {
+        "core": [history.event(a.operation[e]) for e in core.entries],
+        "states_before": [values.text(s) for s in core.states[:20]],
+        "states_before_total": len(core.states),
+        "completed_before": core.completed,
+        "relaxed": len(core.relaxed),
+    }
+    shown = core.entries[-MAX_SHOWN:]
+    if len(shown) == 1 and a.calls is None:  # The earlier state contradicts it, so show the last writes of that state.
+        shown = (*_last_writes(subhistories, list(stuck.values[:4]), stuck.entry, 1), *shown)
+    return history.violation(
+        "no-linearization", text, operation, a.operation[list(shown)].tolist(), _ties(subhistories, shown), facts
+    )
+
+
+def _ties(subhistories: Subhistories, shown: tuple[int, ...]) -> list[Tie]:
+    """The edges among a core's operations: program order, and real time from each one's nearest predecessors."""
+    a, of, ties = subhistories.actions, subhistories.actions.operation, list[Tie]()
+    for later in shown:
+        before = [e for e in shown if a.end[e] < a.start[later]]
+        latest = max((a.start[e] for e in before), default=0)
+        ties += [(of[e], of[later], BEFORE) for e in before if a.end[e] >= latest]
+    if subhistories.program is not None:
+        calls = sorted((tuple(subhistories.program[e].tolist()), e) for e in shown if subhistories.program[e, 0] >= 0)
+        pairs = itertools.pairwise(calls)
+        ties += [(of[one], of[other], SAME_PROCESS) for (x, one), (y, other) in pairs if x[0] == y[0]]
+    return ties
+
+
+def _last_writes(subhistories: Subhistories, codes: list[int], entry: int, count: int) -> list[int]:
+    """For each value, its last writes to the key that began before the entry completed."""
+    a, key = subhistories.actions, subhistories.key
+    writes: list[int] = []
+    for code in codes:
+        places = np.flatnonzero((a.effect == code) & (key == key[entry]) & (a.start <= a.end[entry]))
+        writes += places[order_by(a.start[places])][-count:].tolist()
+    return writes

@@ -1,0 +1,196 @@
+"""Linearizability when the clocks do not order everything, because they may differ or are too coarse.
+
+One operation precedes another if it ended more than the skew before the other began, or if one client called them in
+turn. Program order stays exact however wrong a clock is. If nothing bounds the skew, only program order and messages
+remain.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tracekit.base.arrays import Bool, inverse_permutation, isin, order_by, unique
+from tracekit.base.statements import Statement, Why
+from tracekit.base.words import duration
+from tracekit.checks.consistency.findings import Broken, Findings
+from tracekit.checks.consistency.linearizability import methods, registers
+from tracekit.checks.consistency.linearizability.search import exhaustive
+from tracekit.checks.consistency.linearizability.search.core import relax
+from tracekit.checks.consistency.subhistories import Subhistories, of_keys, without_unobserved
+from tracekit.execution import Budget, Execution
+from tracekit.history.operations import BEGINNING, NEVER, out_of_turn, overlapping
+
+MAX_OPERATIONS = 200_000
+"""Keys with more operations skip the search for the smallest skew that would excuse them."""
+
+MAX_SEARCHED = 1000
+"""So do longer keys that need the search. At the largest skew, all their operations would be open at once."""
+
+CLOCKLESS_BUDGET_S = 3.0
+"""The budget for confirming violations without the clocks. That search has little order to prune with."""
+
+
+def unordered_calls(execution: Execution) -> Bool:
+    """Operations that, by the clock, did not begin after their client's earlier ones ended. Use `execution.derive`."""
+    return out_of_turn(execution.trace, execution.operations, -1)
+
+
+def with_program_order(subhistories: Subhistories) -> tuple[Subhistories, Bool]:
+    """Adds program order to the subhistories. Also returns the keys on which some client has none.
+
+    A client with several calls open at once has no program order, so only the clock orders its operations.
+    """
+    program = subhistories.history.execution.derive(_program_positions)[subhistories.actions.operation]
+    return replace(subhistories, program=program), subhistories.having(program[:, 0] < 0)
+
+
+def _program_positions(execution: Execution) -> NDArray[np.int64]:
+    """Shape (operations, 2): each operation's client, or -1, and its position in program order."""
+    trace, operations = execution.trace, execution.operations
+    seq = trace.seq[operations.row]
+    turn = inverse_permutation(order_by(operations.process, seq))
+    concurrent = unique(operations.process[overlapping(trace, operations)])
+    client = np.where(isin(operations.process, concurrent), -1, operations.process).astype(np.int64)
+    return np.stack([client, turn], axis=1)
+
+
+def allow_for_skew(
+    subhistories: Subhistories, findings: Findings, skew: int | None, budget: Budget
+) -> tuple[Findings, list[Statement]]:
+    """Revises findings that trust the clocks, allowing for skew. Also returns the reasons for UNKNOWN.
+
+    skew: in nanoseconds; 0 for one shared clock, None if nothing bounds it.
+    """
+    if skew is None:
+        return _without_clocks(subhistories, findings, budget)
+    broken = isin(np.arange(len(subhistories)), list(findings.broken))
+    asked = subhistories.having(subhistories.history.execution.derive(unordered_calls)[subhistories.actions.operation])
+    asked = asked | broken if skew else asked & ~broken
+    if not skew and subhistories.actions.calls is not None and asked.any():
+        # Breaking ties between equal times is cheap and implies program order. Search only if that fails.
+        strict = methods.judge(break_ties(of_keys(subhistories, asked)), budget)
+        asked &= isin(np.arange(len(subhistories)), [*strict.broken, *strict.undecided])
+    if not asked.any():
+        return findings, []
+    ordered, unclear = with_program_order(of_keys(subhistories, asked))
+    again = judge(ordered, skew, budget)
+    excused = [key for key in findings.broken if key not in again.broken and key not in again.undecided]
+    reasons = []
+    if unordered := [key for key in excused if unclear[key]]:
+        why = (
+            f"{subhistories.listed(unordered)}: not linearizable by the timestamps, but linearizable with a skew of "
+            f"{duration(skew)}. However, a client has several calls pending at once, and the order of those calls is "
+            "not checked"
+        )
+        reasons.append(Statement(Why.ORDER_UNKNOWN, why))
+    by_skew = [subhistories.names[key] for key in excused if not unclear[key]]
+    facts = {**findings.facts, **({"linearizable_by_skew": by_skew} if by_skew else {})}
+    return replace(findings, facts=facts).instead(asked, again), reasons
+
+
+def _without_clocks(subhistories: Subhistories, findings: Findings, budget: Budget) -> tuple[Findings, list[Statement]]:
+    """Keeps the violations that program order or messages prove. No key can be shown to hold without the clocks."""
+    share, proven = Budget(min(CLOCKLESS_BUDGET_S, budget.left)), dict[int, Broken]()
+    if findings.broken and len(subhistories.history.execution.happens_before.receives):
+        for key, broken in findings.broken.items():
+            if share.left > 0 and _proven_by_messages(subhistories, key, broken, share):
+                proven[key] = broken
+    if remaining := [key for key in findings.broken if key not in proven]:
+        ordered, _ = with_program_order(of_keys(subhistories, isin(np.arange(len(subhistories)), remaining)))
+        proven |= judge(ordered, _span(ordered), share).broken
+    budget.take(share.steps)
+    budget.interrupted |= share.interrupted
+    unproven = [key for key in findings.broken if key not in proven]
+    if proven and not unproven:
+        return replace(findings, broken=proven), []
+    verdict = f"{subhistories.listed(unproven)}: not linearizable" if unproven else "linearizable"
+    refuted = subhistories.history.operations.real_time.refuted
+    differ = "messages show clock skew" if refuted else "the declared clock skew has no bound"
+    why = Statement(Why.CLOCKS_DIFFER, f"{verdict} by the timestamps, but {differ}, so that proves nothing")
+    return replace(findings, broken=proven), [why]
+
+
+def _span(subhistories: Subhistories) -> int:
+    """A skew so large that the clocks order no two operations."""
+    a = subhistories.actions
+    return min(max(int(a.start.max()) - int(a.end.min()), 1), registers.LATEST_END - 1)
+
+
+def _proven_by_messages(subhistories: Subhistories, key: int, broken: Broken, budget: Budget) -> bool:
+    """Whether happens-before confirms every ordering that the witness of a violation takes from the clocks."""
+    execution, operations = subhistories.history.execution, subhistories.history.operations
+    part = of_keys(subhistories, np.arange(len(subhistories)) == key)
+    budget.take(registers.SETUP_STEPS + len(subhistories.key))
+    a, events = part.actions, broken.describe(budget).events
+    rows = np.array([execution.trace.find(event.event) for event in events], np.int64)
+    invoke, completion = operations.invoke[a.operation], operations.completion[a.operation]
+    shown = isin(invoke, rows) | isin(completion, rows)
+    earlier, later = np.nonzero(a.end[shown][:, None] < a.start[shown])
+    if not execution.happens_before.precedes(completion[shown][earlier], invoke[shown][later]).all():
+        return False
+    # A witness may leave out operations that it relies on, so check that its own order suffices.
+    return bool(exhaustive.decide(without_unobserved(relax(part, ~shown)), budget).broken)
+
+
+def break_ties(subhistories: Subhistories) -> Subhistories:
+    """Breaks all ties between equal times, by sequence number and then by row."""
+    a, operations, trace = subhistories.actions, subhistories.history.operations, subhistories.history.execution.trace
+    row = np.concatenate([operations.invoke[a.operation], operations.completion[a.operation]])
+    order = order_by(np.concatenate([a.start, a.end]), trace.seq[row], row)
+    rank = inverse_permutation(order)
+    start = np.where(a.start == BEGINNING, BEGINNING, rank[: len(a.start)])
+    end = np.where(a.end == NEVER, NEVER, rank[len(a.start) :])
+    return replace(subhistories, actions=replace(a, start=start, end=end))
+
+
+def judge(subhistories: Subhistories, skew_ns: int, budget: Budget) -> Findings:
+    """Judges subhistories that come from `with_program_order`."""
+    once = registers.written_once(subhistories)
+    searched = exhaustive.decide(of_keys(widen(subhistories, skew_ns), ~once), budget)
+    return registers.decide(of_keys(subhistories, once), skew_ns) | searched
+
+
+def find_excusing_skew(subhistories: Subhistories, key: int, skew: int, budget: Budget) -> dict[str, int | None]:
+    """The fact that gives the smallest skew with which a broken key is linearizable, or None if no skew helps.
+
+    skew: one with which the key is broken. The search bisects. If the budget runs out, the fact gives the largest skew
+        that is known not to help.
+    """
+    if (
+        subhistories.history.operations.real_time.column != "time_ns"
+        or np.count_nonzero(subhistories.key == key) > MAX_OPERATIONS
+    ):
+        return {}
+    ordered, unclear = with_program_order(of_keys(subhistories, np.arange(len(subhistories)) == key))
+    a = ordered.actions
+    if unclear[key]:
+        return {}
+    if len(a.end) > MAX_SEARCHED and not registers.written_once(ordered)[key]:
+        return {"broken_with_skew_ns": skew}
+
+    def broken(skew_ns: int) -> bool | None:
+        budget.take(registers.SETUP_STEPS + 5 * len(a.end))
+        outcome = judge(ordered, skew_ns, budget)
+        return None if outcome.undecided else bool(outcome.broken)
+
+    ended = a.end[a.end != NEVER]
+    low, high = skew, max(skew + 1, int(a.start.max()) - int(ended.min())) if len(ended) else skew + 1
+    if (answer := broken(high)) is not False:
+        return {"linearizable_from_skew_ns": None} if answer else {"broken_with_skew_ns": low}
+    while high - low > 1 and budget.left > 0:
+        middle = (low + high) // 2
+        answer = broken(middle)
+        if answer is None:
+            break
+        low, high = (middle, high) if answer else (low, middle)
+    return {"linearizable_from_skew_ns": high} if high - low == 1 else {"broken_with_skew_ns": low}
+
+
+def widen(subhistories: Subhistories, skew_ns: int) -> Subhistories:
+    """Delays every completion, so that an operation precedes another only by more than `skew_ns`."""
+    end = subhistories.actions.end
+    later = np.where(end == NEVER, NEVER, np.minimum(end, registers.LATEST_END) + skew_ns)
+    return replace(subhistories, actions=replace(subhistories.actions, end=later))

@@ -1,0 +1,367 @@
+"""Each client's reads and writes in program order, and the frame that all checks of sessions share."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import field, replace
+from functools import partial, wraps
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, factorize, isin, order_by
+from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why, code_of
+from tracekit.base.words import count, listed
+from tracekit.checks.consistency.client_check import client_check
+from tracekit.checks.consistency.examined import nothing_examined, why_no_response
+from tracekit.checks.consistency.history import History, Tie, history_of, transactional
+from tracekit.checks.consistency.initial import FirstReads, assumed_empty, empty_or_first_read, first_reads
+from tracekit.checks.consistency.linearizability.readings import ONLY_READS
+from tracekit.checks.consistency.subhistories import Subhistories, first_update_times, split_by_key
+from tracekit.execution import Execution, Options
+from tracekit.history.models import ABSENT, choose
+from tracekit.history.models.choice import recorded_functions
+from tracekit.history.operations import Outcome
+from tracekit.history.sessions import (
+    AMBIGUOUS,
+    INITIAL,
+    MEMORIES,
+    READS,
+    UNWRITTEN,
+    Sessions,
+    sessions_of,
+)
+from tracekit.results import CheckResult, Verdict, Violation
+from tracekit.trace.guesses import Guess
+from tracekit.trace.schema import Kind
+
+if TYPE_CHECKING:
+    from tracekit.checks.rules.check import CheckFunction
+
+MAX_LISTED = 20
+"""How many operations or replicas a violation lists."""
+
+GUESS_BUDGET_DIVISOR = 4
+"""A check of guessed reads-from edges gets the budget divided by this."""
+
+DISTINCT = "write unique values, which makes the check decidable"
+"""The advice when guessing did not help."""
+
+
+def applies(execution: Execution) -> bool:
+    """Whether clients recorded reads and writes, and no model gives them another meaning."""
+    f = execution.trace.get("f")
+    if f is None or f.texts is None or not (execution.trace.is_kind(Kind.INVOKE, Kind.OK) & f.present).any():
+        return False
+    texts = set(f.texts.to_pylist())
+    if not texts & READS or not (texts & {"write", "put", "cas", "setnx"} or texts <= READS):
+        return False
+    if execution.model_name is not None:
+        return execution.model_name in MEMORIES
+    choice = choose(execution.operations, None, None)
+    return choice is None or choice.model.name in MEMORIES
+
+
+def why_not(execution: Execution) -> str:
+    """Why a check of sessions does not apply to a run that has operations."""
+    if not len(execution.operations) or transactional(execution):
+        return ""
+    if applies(execution):
+        return _why_no_order(execution.derive(session_history))
+    called, model = sorted(recorded_functions(execution.operations)), execution.derive(history_of).model.name
+    if model not in MEMORIES:
+        return f"it checks reads and writes of registers, but the model of this run is {model}"
+    return f"it needs both reads and writes, but the clients called only {listed(called[:6])}" if called else ""
+
+
+def _why_no_order(history: SessionHistory) -> str:
+    if not len(overlapping := history.sessions.overlapping):
+        return ""
+    first = history.event(overlapping[0])
+    return (
+        f"{count(len(overlapping), 'operation')} started while the same client had another one pending (first: {first})"
+    )
+
+
+@immutable
+class SessionHistory(History):
+    """The operations of an execution, grouped into sessions.
+
+    Attributes
+    ----------
+    ambiguity: set if some reads could have seen several writes.
+    unjudged: set if some operations are neither reads nor writes.
+    beginning: set if nothing says where the values that were read come from.
+    assumes: the guess about the initial values.
+    first: the reads that speak against an empty start, if there may be any.
+    """
+
+    sessions: Sessions
+    ambiguity: Statement | None
+    unjudged: Statement | None
+    beginning: Statement | None
+    assumes: tuple[Guess, ...]
+    first: FirstReads | None
+
+    def tied(
+        self, anomaly: str, summary: str, ties: Iterable[Tie], facts: Mapping[str, Any], culprit: int | None = None
+    ) -> Violation:
+        """Builds a violation from the edges between its operations. The default culprit is the last read to end."""
+        plain = [(int(one), int(other), reason) for one, other, reason in ties]
+        shown = dict.fromkeys(operation for one, other, _ in plain for operation in (one, other))
+        if culprit is None:
+            culprit = max(shown, key=lambda o: (self.call(o) == "read", int(self.operations.completion[o])))
+        violation = self.violation(anomaly, summary, culprit, [o for o in shown if o != culprit], plain, facts)
+        picture = {
+            "picture": "causality",
+            "operations": [{"event": event.event, "text": event.text} for event in violation.events],
+            "ties": [{"from": edge.start, "to": edge.end, "reason": edge.reason} for edge in violation.edges],
+        }
+        return replace(violation, moment=picture)
+
+    def thin_air(self) -> Int64:
+        """Reads of a value that nobody wrote, in file order."""
+        reads = self.sessions.operation[self.sessions.source == UNWRITTEN].astype(np.int64)
+        ordered: Int64 = reads[order_by(self.operations.completion[reads])]
+        return ordered
+
+
+def session_history(execution: Execution, unread: Int64 | None = None) -> SessionHistory:
+    """Builds the sessions. Use it through `execution.derive`. O(m log m).
+
+    unread: see `sessions_of`. Raises what `history_of` raises.
+    """
+    history, trace, operations = execution.derive(history_of), execution.trace, execution.operations
+    choice, subhistories = history.choice, split_by_key(history)
+    initial, assumes, why, first = subhistories.initial, assumed_empty(history.choice_or_default), None, None
+    sessions = sessions_of(trace, operations, subhistories.actions, initial, unread=unread)
+    if history.choice_or_default.initial is None and _may_be_initial(subhistories, sessions):
+        # Sessions are often listed one after another, so the order of the lines says nothing about them.
+        first = first_reads(subhistories, by_clock=operations.real_time.column is not None)
+        if (unwritten := (first.values != ABSENT) & ~first.written).any():
+            initial, assumes = np.where(unwritten, first.values, ABSENT), (first.guess(unwritten),)
+            sessions = sessions_of(trace, operations, subhistories.actions, initial, unread=unread)
+        if (sessions.source == UNWRITTEN).any() and history.only_read:
+            why, sessions = ONLY_READS, sessions_of(trace, operations, subhistories.actions, initial, began_late=True)
+    unjudged = None
+    if len(sessions.unclear):
+        event, many = history.event(sessions.unclear[0]), len(sessions.unclear)
+        where = f"{int(sessions.unclear_keys.sum())} of {len(sessions.names)} keys"
+        unjudged = Statement(
+            Why.UNSUPPORTED,
+            f"{count(many, 'operation')} cannot be interpreted as "
+            f"{'reads or writes' if many > 1 else 'a read or a write'} (first: {event}), so reads of {where} are not "
+            "checked",
+        )
+    ambiguity = _ambiguity(history, sessions)
+    return SessionHistory(execution, choice, history.undeclared, sessions, ambiguity, unjudged, why, assumes, first)
+
+
+def reads_of_initial_values(history: SessionHistory) -> Int64:
+    """The reads that may have seen an undeclared initial value, although the run writes that value too."""
+    first, sessions = history.first, history.sessions
+    if first is None or not first.written.any():
+        return np.empty(0, np.int64)
+    initial = ~sessions.write & first.written[sessions.key] & (sessions.value == first.values[sessions.key])
+    # A client that has written a key, or seen another value, does not go back to its initial value.
+    own = factorize(sessions.session.astype(np.int64) * len(sessions.names) + sessions.key)[1]
+    moved_on, others = np.full(len(sessions), len(sessions)), np.flatnonzero(~initial)
+    moved_on[own[others[::-1]]] = others[::-1]
+    reads = np.flatnonzero(initial)
+    operations: Int64 = sessions.operation[reads[reads < moved_on[own[reads]]]].astype(np.int64)
+    return operations
+
+
+def _may_be_initial(subhistories: Subhistories, sessions: Sessions) -> bool:
+    """Whether some read returned a value that may not have been written yet. O(n)."""
+    of, source, operations = sessions.operation, sessions.source, subhistories.history.operations
+    write = np.maximum(source, 0)
+    later = (operations.start[of[write]] > operations.end[of]) | (sessions.session[write] == sessions.session) & (
+        write > np.arange(len(of))
+    )
+    early = operations.start[of] <= first_update_times(subhistories)[sessions.key]
+    return bool(((source == UNWRITTEN) | (source >= 0) & later | (source == AMBIGUOUS) & early).any())
+
+
+def _ambiguity(history: History, sessions: Sessions) -> Statement | None:
+    """Describes the reads that could have seen several writes.
+
+    They make the problem NP-complete (Bouajjani et al., POPL 2017).
+    """
+    reads = np.flatnonzero((sessions.source == AMBIGUOUS) & ~sessions.unclear_keys[sessions.key])
+    if not len(reads):
+        return None
+    first = int(reads[0])
+    same = (sessions.key == sessions.key[first]) & (sessions.value == sessions.value[first]) & sessions.write
+    read, times = sessions.operation[first], int(same.sum())
+    written = "twice" if times == 2 else f"{times} times" if times > 1 else "and is also the initial value"
+    return Statement(
+        Why.AMBIGUOUS,
+        f"it is unclear which write {count(len(reads), 'read')} saw, because {history.answer(read)} was written to "
+        f"{history.object_name(read)} {written} (repeated values make the problem NP-hard)",
+    )
+
+
+@immutable
+class SessionFindings:
+    """What a check of sessions found.
+
+    Attributes
+    ----------
+    violations: the first few, root causes first. Each is built only if it is shown.
+    total: the number of all violations.
+    reasons, tried, method, certificate, facts, remark, rests_on: see `CheckResult`.
+    vacuous: why nothing in the history could have broken the rule, if that is so.
+    """
+
+    violations: Sequence[Callable[[], Violation]] = ()
+    total: int = 0
+    reasons: tuple[Statement, ...] = ()
+    tried: tuple[str, ...] = ()
+    method: str = ""
+    certificate: Any = None
+    facts: Mapping[str, Any] = field(default_factory=dict)
+    remark: str = ""
+    rests_on: tuple[Statement, ...] = ()
+    vacuous: str = ""
+
+
+def result_of(history: SessionHistory, findings: SessionFindings, method: str, repeated: bool = False) -> CheckResult:
+    """Combines what a check found with the reads of unwritten values. repeated: see `session_check`."""
+    sessions, thin, most = history.sessions, history.thin_air(), history.execution.options.listed
+    unwritten: list[Callable[[], Violation]] = [
+        partial(history.unwritten, read, "ThinAirRead") for read in thin[:most].tolist()
+    ]
+    violations = [*unwritten, *findings.violations]
+    total = len(thin) + findings.total
+    ambiguity = None if repeated else history.ambiguity
+    reasons = [
+        why for why in (history.unjudged, history.undeclared, ambiguity, history.beginning, *findings.reasons) if why
+    ]
+    reads = int((~sessions.write).sum())
+    answered = bool((history.operations.outcome != Outcome.INFO).any())
+    if not reads and not reasons:
+        reasons.append(why_no_response(history.operations, "no read succeeded, so there is nothing to check"))
+    elif findings.vacuous and not reasons and not total:
+        reasons.append(nothing_examined(findings.vacuous))
+    # A violation that remains with the most lenient initial values needs no comparison with others.
+    assumes = [guess.with_alternatives(()) if total else guess for guess in history.assumes]
+    counts = {"sessions": sessions.count, "reads": reads, "writes": int(sessions.write.sum())}
+    return CheckResult(
+        examined=counts if answered and reads else {},
+        violations=tuple(describe() for describe in violations[:most]),
+        violations_total=total,
+        reasons=tuple(reasons),
+        tried=findings.tried,
+        method=findings.method or method,
+        certificate=None if reasons or total else findings.certificate,
+        facts={"keys": len(sessions.names), "open_writes_nobody_read": sessions.unread, **findings.facts},
+        rests_on=(*((history.choice.text,) if history.choice else ()), *assumes, *findings.rests_on),
+        remark=findings.remark,
+        remarkable=False,
+    )
+
+
+def session_check(
+    name: str, method: str, repeated: bool = False, **more: Any
+) -> Callable[[Callable[[SessionHistory, Options], SessionFindings]], CheckFunction]:
+    """Registers a check of sessions. It applies only if each client has one operation open at a time.
+
+    If a value was written more than once, the check first runs on one guess of which write each read saw.
+    If the guess passes, the history does. If it fails, nothing follows.
+
+    repeated: whether the check can decide histories with repeated values itself.
+    """
+
+    def register(judge: Callable[[SessionHistory, Options], SessionFindings]) -> CheckFunction:
+        @wraps(judge)
+        def check(execution: Execution, options: Options) -> CheckResult:
+            history = execution.derive(session_history)
+            if why := _why_no_order(history):
+                remark = f"{why}, so session order is not defined"
+                return CheckResult(applicable=False, remark=remark, remarkable=False, facts={"overlapping": why})
+            if history.ambiguity and not history.unjudged:
+                other = execution.derive(guess_reads_from)
+                guess = result_of(
+                    other, judge(other, replace(options, budget_s=options.budget_s / GUESS_BUDGET_DIVISOR)), method
+                )
+                if guess.verdict is Verdict.HOLDS:
+                    return _add_guess(guess, history, other)
+            result = result_of(history, judge(history, options), method, repeated)
+            if result.violations_total and len(early := reads_of_initial_values(history)):
+                # A violation that remains without these reads does not depend on the initial values.
+                other = _without_reads(execution, early)
+                certain = result_of(other, judge(other, options), method, repeated)
+                result = certain if certain.violations_total else doubt_empty_start(result, history)
+            undecided = result.verdict is Verdict.UNKNOWN and [*map(code_of, result.reasons)] == [Why.AMBIGUOUS]
+            return replace(result, tried=(*result.tried, DISTINCT)) if undecided else result
+
+        return client_check(name, applies, columns=("f", "value"), measured=True, why_not=why_not, **more)(check)
+
+    return register
+
+
+def _without_reads(execution: Execution, unread: Int64) -> SessionHistory:
+    """The sessions without some reads, in a copy of the execution that derives everything else from them."""
+    history = session_history(execution, unread)
+    return execution.assuming(session_history, lambda copy: replace(history, execution=copy)).derive(session_history)
+
+
+def doubt_empty_start(result: CheckResult, history: SessionHistory) -> CheckResult:
+    """Adds the other reading to a violation that is gone if some keys began with the values that were read first."""
+    assert history.first is not None, "some value was read first"
+    subhistories, keys = history.first.subhistories, np.flatnonzero(history.first.written).tolist()
+    values = [subhistories.actions.values.text(int(history.first.values[key])) for key in keys]
+    guess = empty_or_first_read(history.choice_or_default, subhistories.listed(keys), values)
+    return replace(result, rests_on=(*(one for one in result.rests_on if one != guess), guess))
+
+
+def _add_guess(result: CheckResult, history: SessionHistory, other: SessionHistory) -> CheckResult:
+    """Adds the guessed reads-from edges to a result and its certificate."""
+    reads = np.flatnonzero(history.sessions.source == AMBIGUOUS)
+    of, source = history.sessions.operation, other.sessions.source
+    certificate = result.certificate
+    if certificate is not None and "omitted" not in certificate:
+        matched = {history.event(of[r]): history.event(of[source[r]]) if source[r] >= 0 else None for r in reads}
+        certificate = certificate | {"reads_from": matched}
+    matched_by = f"{len(reads):,} reads of repeated values each matched to the latest earlier write"
+    return replace(
+        result,
+        method=f"{result.method}; {matched_by}",
+        certificate=certificate,
+        facts={**result.facts, "reads_of_repeated_values": len(reads)},
+    )
+
+
+def guess_reads_from(execution: Execution) -> SessionHistory:
+    """The history in which each ambiguous read saw the last write of its value that was recorded before its response.
+
+    This is like giving every write a unique value, so any order that explains the guess explains the real history.
+    Trying every choice would be NP-hard. A read of a value that was not yet written gets the initial value if that
+    fits, and otherwise the next write. Use it through `execution.derive`. O(n log n).
+    """
+    history = execution.derive(session_history)
+    sessions, operations = history.sessions, history.operations
+    source = sessions.source.copy()
+    reads, writes = np.flatnonzero(source == AMBIGUOUS), np.flatnonzero(sessions.write)
+    values = int(sessions.value.max(initial=0)) + 1
+    code = sessions.key.astype(np.int64) * values + sessions.value
+    row = operations.row[sessions.operation]
+    order = writes[order_by(code[writes], row[writes])]
+    # Look each read up in a sorted list of (key and value, row) pairs of the writes.
+    pairs = factorize(code)[1] * (len(execution.trace) + 1)
+    asked = pairs[reads] + operations.completion[sessions.operation[reads]]
+    at = np.searchsorted(pairs[order] + row[order], asked) - 1
+    earlier = (at >= 0) & (pairs[order[np.maximum(at, 0)]] == pairs[reads])
+    following = np.minimum(at + 1, len(order) - 1)
+    later = pairs[order[following]] == pairs[reads] if len(order) else earlier
+    chosen = np.where(later, order[following], INITIAL) if len(order) else np.full(len(reads), INITIAL)
+    chosen[isin(sessions.value[reads], sessions.initial)] = INITIAL
+    chosen[earlier] = order[at[earlier]]
+    source[reads] = chosen
+    certain = replace(sessions, source=source)
+    other = execution.assuming(
+        session_history, lambda e: replace(history, execution=e, sessions=certain, ambiguity=None)
+    )
+    return other.derive(session_history)

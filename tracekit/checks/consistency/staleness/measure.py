@@ -1,0 +1,275 @@
+"""Measures how stale each read certainly was, in versions and in time."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tracekit.base.arrays import Bool, Int64, factorize, inverse_permutation, order_by
+from tracekit.base.immutable import immutable
+from tracekit.checks.consistency.examined import why_no_real_time
+from tracekit.checks.consistency.session_history import SessionHistory, session_history
+from tracekit.execution import Execution
+from tracekit.history.operations import BEGINNING, NEVER
+from tracekit.history.sessions import INITIAL
+from tracekit.kernels import atomicity
+from tracekit.kernels.engine import kernels
+
+CLOCKS = ("true_time_ns", "time_ns")
+
+MAX_STEPS = 50
+"""The steps per operation that the test for 2-atomicity may take."""
+
+
+@immutable
+class Staleness:
+    """For every read whose write is known, the writes that had certainly replaced its value when it began.
+
+    A write is *done* as soon as it has ended or a read of its value has. A read is behind by those writes of its key
+    that began after its own write was done, and that were done before the read began.
+
+    Attributes
+    ----------
+    reads: shape (m,): entries of the `Sessions`, without the `early` ones.
+    versions: shape (m,): how many writes each read is certainly behind.
+    replaced_by: shape (m,): the entry of the first of those writes to be done, or -1.
+    done_by: shape (n,): for each write, the entry whose end shows that it was done, or -1.
+    start, end, done: shape (n,): the times of the entries. `done` is `NEVER` for reads and if nothing shows it.
+    early: the reads that ended before their write began, which no order explains.
+    clock: the column by which `behind_ns` is measured; None if no time was recorded.
+    skew_ns: how far clocks may differ. If it is None, each read is compared with its own client's writes only.
+    """
+
+    history: SessionHistory
+    reads: Int64
+    versions: Int64
+    replaced_by: Int64
+    done_by: Int64
+    start: Int64
+    end: Int64
+    done: Int64
+    early: Int64
+    clock: str | None
+    skew_ns: int | None
+
+    @cached_property
+    def stale(self) -> Int64:
+        """The positions in `reads` of the reads that are behind."""
+        return np.flatnonzero(self.versions > 0)
+
+    @cached_property
+    def behind_ns(self) -> Int64:
+        """Shape (stale reads,): the least time for which the value had been replaced when the read began, or -1."""
+        column = None if self.clock is None else self.history.execution.trace.get(self.clock)
+        if column is None:
+            return np.full(len(self.stale), -1)
+        begun = self.begun(self.reads[self.stale])
+        done = self.ended(self.done_by[self.replaced_by[self.stale]])
+        known = (begun >= 0) & (done >= 0)
+        known &= column.present[begun] & column.present[done]
+        return np.where(known, np.maximum(column.values[begun] - column.values[done], 0), -1)
+
+    def begun(self, entries: Int64) -> Int64:
+        """The rows of the entries' invocations, or -1."""
+        return self.history.operations.invoke[self.history.sessions.operation[entries]]
+
+    def ended(self, entries: Int64) -> Int64:
+        """The rows of the entries' completions, or -1."""
+        return self.history.operations.completion[self.history.sessions.operation[entries]]
+
+    @cached_property
+    def operations_behind(self) -> Int64:
+        """Shape (stale reads,): how many operations the reader began since the value was replaced, with the read."""
+        sessions = self.history.sessions
+        base = np.minimum(self.start, NEVER - 1)
+        order = order_by(sessions.session, base)
+        wanted_session = sessions.session[self.reads[self.stale]]
+        time = self.done[self.replaced_by[self.stale]]
+        low = _after(sessions.session[order], base[order], wanted_session, time)
+        place = inverse_permutation(order)
+        return place[self.reads[self.stale]] - low + 1
+
+    @cached_property
+    def most_versions(self) -> int | None:
+        """A k such that some order of the operations gives every read one of the last k writes.
+
+        That order puts each write where it was first seen to be done, and each read as soon as it has begun and its
+        write is there. None if some reads cannot be placed. O(n log n).
+        """
+        sessions = self.history.sessions
+        # The write of these reads is unknown or does not exist.
+        elsewhere = ~sessions.write & (sessions.source < INITIAL)
+        if len(self.early) or not len(self.reads) or self.skew_ns != 0 or elsewhere.any():
+            return None
+        writes = np.flatnonzero(sessions.write)
+        order = writes[order_by(sessions.key[writes], self.done[writes])]
+        rank = np.full(len(sessions), -1, np.int64)
+        rank[order] = np.arange(len(order))
+        source = sessions.source[self.reads].astype(np.int64)
+        begins = _begins(sessions.key[order], len(sessions.names))[sessions.key[self.reads]]
+        own = np.where(source >= 0, rank[source], begins - 1)
+        point = np.maximum(self.start[self.reads], np.where(source >= 0, self.done[source], self.start[self.reads]))
+        until = _after(sessions.key[order], self.done[order], sessions.key[self.reads], point, strictly=False)
+        return int(np.maximum(until - own, 1).max())
+
+    @cached_property
+    def k(self) -> tuple[int, int | None]:
+        """Lower and upper bounds on the least k for which the reads are k-atomic. They are equal if k is at most 2.
+
+        The lower bound is the largest certain lag and the upper one comes from a greedy order. Exact tests for k = 1
+        and k = 2 tighten them. No polynomial algorithm is known for larger k.
+        """
+        least, most = 1 + int(self.versions.max(initial=0)), self.most_versions
+        while most is not None and least < most and least <= 2:
+            outcome = self._is_atomic(least)
+            if outcome == atomicity.UNDECIDED:
+                break
+            least, most = (least, least) if outcome == atomicity.ATOMIC else (least + 1, most)
+        return least, most
+
+    @property
+    def rules_out_stale_reads(self) -> bool:
+        """Whether the recording shows that no read was stale. It is not enough that none is certainly stale.
+
+        A read may be left out because its value was written twice, or be excused by clocks or an unknown start.
+        """
+        operations = self.history.operations
+        is_timed = bool((operations.invoke >= 0).all()) and why_no_real_time(operations) is None
+        return is_timed and not len(self.stale) and not len(self.history.sessions.unclear) and self.k == (1, 1)
+
+    def _is_atomic(self, k: int) -> int:
+        """Whether the reads of every key are k-atomic. The initial value counts as a write before all others."""
+        sessions = self.history.sessions
+        keys, writes = len(sessions.names), np.flatnonzero(sessions.write)
+        key = np.concatenate([np.arange(keys), sessions.key[writes]])
+        start = np.concatenate([np.full(keys, BEGINNING - 1), self.start[writes]])
+        done = np.concatenate([np.full(keys, BEGINNING - 1), self.done[writes]])
+        order = order_by(key, start)
+        place = inverse_permutation(order)
+        entry = np.full(len(sessions), -1)
+        entry[writes] = place[keys:]
+        read_key, begun = sessions.key[self.reads], self.start[self.reads]
+        by_start = order_by(read_key, begun)
+        written = sessions.source[self.reads][by_start]
+        source = np.where(written >= 0, entry[written], place[read_key[by_start]])
+        of_first = _begins(source, len(order))
+        module = kernels("atomicity", work=8 * (len(order) + len(source)))
+        outcome: int = module.is_atomic(
+            k, _begins(key, keys), _begins(read_key, keys), start[order], done[order],
+            order_by(-key[order], done[order])[::-1], begun[by_start], source, of_first,
+            order_by(source), MAX_STEPS * (len(order) + len(source)),
+        )  # fmt: skip
+        return outcome
+
+
+def staleness_of(execution: Execution) -> Staleness:
+    """Measures the staleness of all reads. Use it through `execution.derive`. O(n log n)."""
+    history = execution.derive(session_history)
+    sessions, operations = history.sessions, history.operations
+    start, end = operations.start[sessions.operation], operations.end[sessions.operation]
+    bound = operations.real_time.skew_ns
+    source, skew, group = sessions.source.astype(np.int64), bound or 0, sessions.key
+    reads = np.flatnonzero(source >= INITIAL)
+    if bound is None:
+        reads = reads[(source[reads] == INITIAL) | (sessions.session[source[reads]] == sessions.session[reads])]
+        group = factorize(sessions.key.astype(np.int64) * sessions.count + sessions.session)[1].astype(np.int32)
+    too_early = (source[reads] >= 0) & (_later(end[reads], skew) < start[source[reads]])
+    early, reads = reads[too_early], reads[~too_early]
+    done, done_by = _done(source, sessions.write, end, reads)
+    versions, replaced_by = _behind(history, group, reads, start, done, skew)
+    return Staleness(history, reads, versions, replaced_by, done_by, start, end, done, early, _clock(execution), bound)
+
+
+def _clock(execution: Execution) -> str | None:
+    """The column for measuring time: the one that orders the history, or a clock recorded along with the index."""
+    own = execution.operations.real_time.column
+    if own in CLOCKS:
+        return own
+    recorded = [name for name in CLOCKS if name in execution.trace]
+    return recorded[0] if recorded and own == "index" else None
+
+
+def _done(source: Int64, write: Bool, end: Int64, reads: Int64) -> tuple[Int64, Int64]:
+    """When each write was certainly done, and the entry whose end shows it."""
+    done = np.where(write, end, NEVER)
+    reads = reads[source[reads] >= 0]
+    np.minimum.at(done, source[reads], end[reads])
+    by = np.where(write & (end == done) & (done != NEVER), np.arange(len(end)), -1)
+    shown = reads[(end[reads] == done[source[reads]]) & (by[source[reads]] < 0)]
+    by[source[shown[::-1]]] = shown[::-1]
+    return done, by
+
+
+def _behind(
+    history: SessionHistory, group: NDArray[np.int32], reads: Int64, start: Int64, done: Int64, skew: int
+) -> tuple[Int64, Int64]:
+    """How many versions each read is behind, and the first of those writes to be done, or -1.
+
+    group: shape (n,). A read is compared with the writes of its group.
+    """
+    sessions = history.sessions
+    writes = np.flatnonzero(sessions.write)
+    versions, replaced_by = np.zeros(len(reads), np.int64), np.full(len(reads), -1)
+    if not len(writes) or not len(reads):
+        return versions, replaced_by
+    order = writes[order_by(group[writes], start[writes])]
+    key, source = group[order], sessions.source[reads].astype(np.int64)
+    # Times are compared with the skew as a margin, and NEVER stays later than all of them.
+    read_done = np.where(source >= 0, done[source], -(2**63))
+    first = _after(key, start[order], group[reads], _later(read_done, skew))
+    last = _begins(key, int(group.max()) + 1)[group[reads] + 1]
+    earliest = _first_done(key, done[order])
+    begun = start[reads]
+    at = np.where(first < last, earliest[np.minimum(first, len(order) - 1)], -1)
+    stale = np.flatnonzero((at >= 0) & (_later(done[order[np.maximum(at, 0)]], skew) < begun))
+    replaced_by[stale] = order[at[stale]]
+    if not len(stale):
+        return versions, replaced_by
+    by_moment = stale[order_by(begun[stale])]
+    by_done = order_by(done[order])
+    count = np.zeros(len(stale), np.int64)
+    kernels("staleness", work=2 * len(sessions)).versions_between(
+        _later(done[order[by_done]], skew), by_done, begun[by_moment], first[by_moment], last[by_moment], count,
+        len(order),
+    )  # fmt: skip
+    versions[by_moment] = count
+    return versions, replaced_by
+
+
+def _later(time: Int64, skew: int) -> Int64:
+    return np.where(time > NEVER - skew, NEVER, np.where(time == -(2**63), time, time + skew)) if skew else time
+
+
+def _after(
+    group: NDArray[np.int32], time: Int64, wanted: NDArray[np.int32], when: Int64, strictly: bool = True
+) -> Int64:
+    """In a list sorted by group and time, the first position of the wanted group after `when`, or the group's end.
+
+    strictly: if false, a time equal to `when` also counts as after it.
+    """
+    begins = _begins(group, int(wanted.max(initial=-1)) + 1)
+    out = np.empty(len(wanted), np.int64)
+    run = kernels("staleness", work=len(wanted) * len(group).bit_length())
+    run.first_after(begins, time, wanted, when, strictly, out)
+    return out
+
+
+def _begins(group: NDArray[np.signedinteger[Any]], groups: int) -> Int64:
+    """Where each group begins in a sorted list, followed by the end of the last group."""
+    begins = np.zeros(max(groups, int(group[-1]) + 1 if len(group) else 0) + 1, np.int64)
+    np.cumsum(np.bincount(group, minlength=len(begins) - 1), out=begins[1:])
+    return begins
+
+
+def _first_done(key: NDArray[np.int32], done: Int64) -> Int64:
+    """For each position, the write that is done first among those from there to the end of its key. O(n log n)."""
+    n = len(done)
+    rank = inverse_permutation(order_by(done))
+    # Take suffix minima of the ranks. An offset that grows with the key keeps the keys apart.
+    shifted = rank + key.astype(np.int64) * n
+    least = np.minimum.accumulate(shifted[::-1])[::-1] - key.astype(np.int64) * n
+    by_rank = inverse_permutation(rank)
+    return by_rank[least]

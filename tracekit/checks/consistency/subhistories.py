@@ -1,0 +1,224 @@
+"""Splits a history into one subhistory for each object.
+
+Linearizability is local: a history is linearizable if every subhistory is (Herlihy and Wing, 1990). An *entry* is an
+    index into the arrays of `Subhistories.actions`, and a *key* is the number of an object.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.words import listed
+from tracekit.checks.consistency.history import History, history_of
+from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions, Calls
+from tracekit.history.operations import NEVER, Outcome
+
+
+@immutable
+class Subhistories:
+    """The operations of a history, labeled with the object that each acts on.
+
+    Attributes
+    ----------
+    actions: what the operations do, one entry each.
+    key: int64, shape (k,): the key of each entry, in 0..len(names)-1.
+    names: for each key, its value in the column `key`, or None if that is absent.
+    initial: int64, shape (keys,): the code of each object's initial state.
+    program: int64, shape (k, 2): each operation's client (-1 if its program order is unknown) and its position in that
+        order. It is set only if the clocks do not imply program order.
+    with_orders: whether methods keep the linearizations that they find, however long those are.
+    """
+
+    history: History
+    actions: Actions
+    key: Int64
+    names: list[Any]
+    initial: Int64
+    program: Int64 | None = None
+    with_orders: bool = False
+
+    def __len__(self) -> int:
+        return len(self.names)
+
+    @property
+    def calls(self) -> Calls:
+        """The calls. Only models with a step function have them."""
+        assert self.actions.calls is not None, "containers are models with step functions"
+        return self.actions.calls
+
+    @property
+    def sizes(self) -> Int64:
+        """Shape (keys,): the number of operations on each key."""
+        return np.bincount(self.key, minlength=len(self))
+
+    def name(self, key: int) -> str:
+        """The object's name in a sentence: ``key k7`` or ``the register``."""
+        return self.history.key_name(key)
+
+    def listed(self, keys: Iterable[int]) -> str:
+        """Names some keys: ``a, b and 3 more``."""
+        names = [self.name(key) for key in keys]
+        return listed(names if len(names) <= 5 else [*names[:4], f"{len(names) - 4} more"])
+
+    def having(self, chosen: Any) -> Bool:
+        """Shape (keys,): which keys have any of the chosen entries."""
+        keys = np.zeros(len(self), np.bool_)
+        keys[self.key[chosen]] = True
+        return keys
+
+
+def split_by_key(history: History) -> Subhistories:
+    """Splits a history by key. O(m log m) at worst."""
+    actions, (key, names) = history.actions, history.keys
+    # Zeros that are never written take no memory.
+    key = key[actions.operation] if len(names) > 1 else np.zeros(len(actions.operation), np.int64)
+    subhistories = Subhistories(history, actions, key, names, np.full(len(names), actions.initial))
+    any_initial = history.choice is not None and history.choice.initial == "any" and actions.calls is None
+    return (
+        replace(subhistories, initial=np.maximum(infer_initial_values(subhistories), ABSENT))
+        if any_initial
+        else subhistories
+    )
+
+
+def infer_initial_values(subhistories: Subhistories, by_clock: bool = True) -> Int64:
+    """Shape (keys,): the value that each register must have held at first, because it was read before any write of it.
+
+    The code is `ANY` if every value that was read may have been written earlier. If several values qualify, the first
+    one read wins. A value does not qualify if a failed write may have leaked it, unless ``initial=any`` is declared.
+    O(n log n).
+
+    by_clock: whether times show that a read came before another client's write.
+    """
+    a, key, operations = subhistories.actions, subhistories.key, subhistories.history.operations
+    size, skew = len(a.values) + 1, subhistories.history.skew
+    writes = np.flatnonzero((a.effect != ANY) & (a.effect != a.equals))  # A cas from 2 to 2 does not explain a 2.
+    # Find the earliest write of each key and value. An append can produce any value, so it gets the last code.
+    pair = key[writes] * size + np.where(a.effect == COMPUTED, size - 1, a.effect)[writes]
+    order = order_by(pair, a.start[writes])
+    pairs, first = np.unique(pair[order], return_index=True)
+    reads = np.flatnonzero((a.equals != ANY) & (a.or_equals == ANY) & (a.end != NEVER))
+    unseen, never = np.ones((2, len(reads)), np.bool_)
+    for value in (a.equals[reads], size - 1) if len(pairs) else ():
+        place = np.minimum(np.searchsorted(pairs, key[reads] * size + value), len(pairs) - 1)
+        write = writes[order[first[place]]]
+        one, other = a.operation[reads], a.operation[write]
+        later = (operations.process[one] == operations.process[other]) & (
+            operations.completion[one] < operations.row[other]
+        )
+        if skew is not None and by_clock:
+            later |= a.end[reads] + skew < a.start[write]
+        unwritten = pairs[place] != key[reads] * size + value
+        unseen, never = unseen & (later | unwritten), never & unwritten
+    declared = subhistories.history.execution.derive(history_of).choice
+    if declared is None or declared.initial != "any":
+        unseen &= ~expect_failed_writes(subhistories)[reads]
+    # A value that was never written is better evidence than one written later, since clocks may be wrong.
+    proofs, initial = np.flatnonzero(unseen), np.full(len(subhistories), ANY)
+    proofs = reads[proofs[order_by(never[proofs], -a.end[reads[proofs]])]]
+    initial[key[proofs]] = a.equals[proofs]
+    # These operations may have written anything.
+    unexplained = unique(subhistories.history.keys[0][np.concatenate([a.malformed, a.lost])])
+    initial[unexplained if None not in [subhistories.names[key] for key in unexplained.tolist()] else slice(None)] = ANY
+    return initial
+
+
+def expect_failed_writes(subhistories: Subhistories) -> Bool:
+    """Shape (k,): operations that expect a value which a failed write had begun to store in their register."""
+    a, history, size = subhistories.actions, subhistories.history, len(subhistories.actions.values) + 1
+    assert a.given is not None, "registers are guarded assignments"
+    failed = np.flatnonzero((history.operations.outcome == Outcome.FAIL) & (a.given > ABSENT))
+    if not len(failed):
+        return np.zeros(len(a.equals), np.bool_)
+    failed = failed[order_by(history.operations.start[failed])]
+    pairs, first = np.unique(history.keys[0][failed] * size + a.given[failed], return_index=True)
+    wanted = subhistories.key * size + a.equals
+    place = np.minimum(np.searchsorted(pairs, wanted), len(pairs) - 1)
+    expects: Bool = (a.equals > ABSENT) & (pairs[place] == wanted)
+    if history.skew is None:
+        return expects
+    return expects & (
+        history.operations.start[failed[first[place]]] <= np.minimum(a.end, NEVER - history.skew) + history.skew
+    )
+
+
+def first_update_times(subhistories: Subhistories) -> Int64:
+    """Shape (keys,): when the first update of each key completed, or `NEVER`."""
+    ended, change = np.full(len(subhistories), NEVER), subhistories.actions.effect != ANY
+    np.minimum.at(ended, subhistories.key[change], subhistories.actions.end[change])
+    return ended
+
+
+def without_unobserved(subhistories: Subhistories) -> Subhistories:
+    """Drops writes that never completed and whose value no operation on the key expects.
+
+    Such a write need not have happened. Removing it from a linearization leaves the rest legal, because nothing saw its
+    value before the next write. This does not hold if an operation requires the value to *differ* from another, or
+    appends to it, so those keys are left alone.
+    """
+    a, key = subhistories.actions, subhistories.key
+    open_write = (a.end == NEVER) & (a.effect >= 0) & (a.equals == ANY)
+    if not open_write.any():
+        return subhistories
+    delicate = subhistories.having((a.differs != ANY) | (a.effect == COMPUTED))
+    size = max(len(a.values), 1)
+    looking, either = a.equals != ANY, a.or_equals != ANY
+    wanted = unique(np.concatenate([(key * size + a.equals)[looking], (key * size + a.or_equals)[either]]))
+    unread = open_write & ~delicate[key] & ~isin(key * size + a.effect, wanted)
+    return select_entries(subhistories, ~unread)
+
+
+def with_unknown_initial_values(subhistories: Subhistories) -> Subhistories:
+    """Drops every expectation of a value that no recorded operation wrote. Use it on a part of a history."""
+    a, key = subhistories.actions, subhistories.key
+    size = max(len(a.values), 1)
+    written = unique((key * size + a.effect)[a.effect >= 0])
+    unexplained = (a.equals != ANY) & ~isin(key * size + a.equals, written)
+    unexplained &= (a.or_equals == ANY) | ~isin(key * size + a.or_equals, written)
+    relaxed = replace(a, equals=np.where(unexplained, ANY, a.equals), or_equals=np.where(unexplained, ANY, a.or_equals))
+    return select_entries(replace(subhistories, actions=relaxed), ~(unexplained & (a.effect == ANY)))
+
+
+def single_key(subhistories: Subhistories, key: int) -> Subhistories:
+    """The subhistory of one key, which becomes key 0."""
+    return _as_only_key(select_entries(subhistories, subhistories.key == key), key)
+
+
+def each_key(subhistories: Subhistories) -> Iterator[tuple[int, Subhistories]]:
+    """Yields each key that has operations, with its `single_key`. O(n log n) in all."""
+    order, sizes = order_by(subhistories.key), subhistories.sizes
+    ends = np.cumsum(sizes)
+    for key in np.flatnonzero(sizes).tolist():
+        yield key, _as_only_key(select_entries(subhistories, order[ends[key] - sizes[key] : ends[key]]), key)
+
+
+def _as_only_key(part: Subhistories, key: int) -> Subhistories:
+    initial = part.initial[key : key + 1]
+    return replace(part, key=np.zeros(len(part.key), np.int64), names=[part.names[key]], initial=initial)
+
+
+def of_keys(subhistories: Subhistories, chosen: Bool) -> Subhistories:
+    """The subhistories of the chosen keys, which keep their numbers."""
+    return select_entries(subhistories, chosen[subhistories.key])
+
+
+def select_entries(subhistories: Subhistories, kept: Bool | Int64) -> Subhistories:
+    """The operations chosen by a mask or by entries. Keys keep their numbers."""
+    if kept.dtype == np.bool_ and kept.all():
+        return subhistories  # Copying nine columns of a million operations costs as much as judging them.
+    a = subhistories.actions
+    calls = a.calls and replace(
+        a.calls, function=a.calls.function[kept], given=a.calls.given[kept], answered=a.calls.answered[kept]
+    )
+    fields = {
+        name: getattr(a, name)[kept]
+        for name in ("operation", "equals", "or_equals", "differs", "effect", "argument", "start", "end")
+    }
+    program = None if subhistories.program is None else subhistories.program[kept]
+    return replace(subhistories, actions=replace(a, calls=calls, **fields), key=subhistories.key[kept], program=program)

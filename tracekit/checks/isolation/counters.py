@@ -1,0 +1,76 @@
+"""Counters. A read shows a sum but not which increments it includes, so only the search for an order can judge it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
+from tracekit.base.statements import Why
+from tracekit.checks.isolation.dictionary import NIL
+from tracekit.checks.isolation.initial import before_changes
+from tracekit.checks.isolation.relations import NONE, Anomalies, final, own_last, run_starts
+from tracekit.checks.isolation.transactions import F, MicroOps, Transactions
+
+MAX_AMOUNT = 2**40
+"""Amounts must be smaller than this, so that no sum overflows."""
+
+
+class Counters:
+    """The steps on keys that are incremented. Their values are numbers instead of codes, and nil counts as 0.
+
+    Attributes
+    ----------
+    changes: the net effect on each key of each transaction that did not fail: an increment or a write.
+    reads: the value that each counter must have had before a transaction that read it.
+    initial: the initial value of every counter.
+    """
+
+    def __init__(self, txns: Transactions, steps: MicroOps) -> None:
+        initial = NIL if txns.declared_initial is None else txns.declared_initial
+        codes, of = factorize(np.append(steps.value, initial))
+        numbers = np.array([_amount(txns, code) for code in codes.tolist()])[of]
+        self.initial, numbers = int(numbers[-1]), numbers[:-1]
+        numbers[(steps.f == F.INCREMENT) & (steps.value == NIL)] = 1
+        wrong = (numbers == MAX_AMOUNT) | (self.initial == MAX_AMOUNT)
+        txns.skip(steps.txn[wrong], "with a counter value that is not an integer below 2^40")
+        steps = replace(steps, value=numbers)[~isin(steps.key, steps.key[wrong]) & ~txns.failed[steps.txn]]
+        read, written = steps.f == F.READ, own_last(steps, steps.f == F.WRITE)
+        own = sums(np.where(read, 0, steps.value), np.maximum(written, run_starts(steps)))
+        changes = replace(steps, value=own, f=np.where(written == NONE, F.INCREMENT, F.WRITE))[~read]
+        self.changes = changes[final(changes)]
+        read &= txns.ok[steps.txn]
+        self.reads = replace(steps, value=steps.value - own)[read & (written == NONE)]
+        forgets = read & (written != NONE) & (steps.value != own)
+        self.anomalies = {"internal": Anomalies(steps.at, steps.at[written])[forgets]}
+        if txns.declared_initial is None and len(self.reads):
+            preloaded = self._preloaded(txns)
+            why = "with a read of a counter that may not have started at 0; record its first value as a write, or use"
+            txns.skip(self.reads.txn[preloaded], f"{why} --model rw-register:initial=NUMBER", Why.UNDECLARED)
+            self.reads = self.reads[~preloaded]
+
+    def _preloaded(self, txns: Transactions) -> Bool:
+        """The reads of counters that nobody set, and whose first read cannot be reached from 0 by increments."""
+        first = self.reads[order_by(txns.end[self.reads.txn])].first("key")
+        read, change = first.join(self.changes, "key")
+        changes, reader = self.changes[change], first.txn[read]
+        begun = (txns.start[changes.txn] <= txns.committed_by[reader]) & (changes.txn != reader)
+        low, high, sets = (
+            np.bincount(read, begun * amount, len(first))
+            for amount in (np.minimum(changes.value, 0), np.maximum(changes.value, 0), changes.f == F.WRITE)
+        )
+        unreachable = ((first.value < low) | (first.value > high)) & before_changes(txns, first, changes)
+        return isin(self.reads.key, first.key[(sets == 0) & (unreachable | txns.any_initial)])
+
+
+def sums(amounts: Int64, since: Int64) -> Int64:
+    """For each position, the sum of the amounts from the position `since` up to and including it."""
+    total = np.cumsum(amounts)
+    partial_sums: Int64 = total - (total - amounts)[since]
+    return partial_sums
+
+
+def _amount(txns: Transactions, code: int) -> int:
+    number = 0 if code == NIL else txns.values.parsed(code)
+    return number if type(number) is int and abs(number) < MAX_AMOUNT else MAX_AMOUNT

@@ -1,0 +1,136 @@
+"""Codes for the names, keys and values of steps."""
+
+from __future__ import annotations
+
+import json
+import re
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool, factorize
+from tracekit.checks.isolation.tables import Ints
+from tracekit.history.canonical import canonical, json_text
+from tracekit.trace.columns import Column, numbers_of
+
+NIL = -1
+"""The code for a missing value or key."""
+
+SEARCHES = 8
+"""This many strings are searched for one by one, before all are put into a table."""
+CONVERSIONS_PER_LOOKUP = 20
+"""Fetching one string from Arrow costs as much as converting this many at once."""
+
+
+class Dictionary:
+    """Maps codes to strings: first those that were recorded, then those that `code` adds.
+
+    recorded: strings, or integers, which are spelled out only when needed.
+    """
+
+    def __init__(self, recorded: pa.Array) -> None:
+        self._recorded, self._added = recorded, list[str]()
+        self._codes, self._searches, self._lookups = {"null": NIL}, 0, 0
+
+    def __len__(self) -> int:
+        return len(self._recorded) + len(self._added)
+
+    @cached_property
+    def recorded(self) -> pa.Array:
+        """The recorded strings."""
+        return self._recorded.cast(pa.string())
+
+    def text(self, code: int) -> str:
+        """The string for a code; ``null`` for `NIL`."""
+        if code >= len(self._recorded):
+            return self._added[code - len(self._recorded)]
+        self._lookups += 1
+        if code != NIL and self._lookups * CONVERSIONS_PER_LOOKUP > len(self._recorded):
+            return self._texts[code]
+        return "null" if code == NIL else str(self._recorded[int(code)].as_py())
+
+    @cached_property
+    def _texts(self) -> list[str]:
+        texts: list[str] = self.recorded.to_pylist()
+        return texts
+
+    def parsed(self, code: int) -> Any:
+        """The string parsed as JSON, or the string itself if it is not JSON."""
+        try:
+            return _DECODER.decode(self.text(code))
+        except (ValueError, RecursionError):
+            return self.text(code)
+
+    def code(self, text: str) -> int:
+        """The code of a string, which is added if it is new. The first few calls take O(strings)."""
+        if text not in self._codes and self._searches <= SEARCHES:
+            self._searches += 1
+            if self._searches > SEARCHES:
+                self._codes = dict(zip(self._texts, range(len(self)), strict=False)) | self._codes
+            elif (code := self._search(text)) >= 0:
+                self._codes[text] = code
+        if text not in self._codes:
+            self._codes[text] = len(self)
+            self._added.append(text)
+        return self._codes[text]
+
+    def _search(self, text: str) -> int:
+        if self._recorded.type == pa.int64() and re.fullmatch(r"0|-?[1-9][0-9]{0,17}", text):
+            return int(self._recorded.index(int(text)).as_py())
+        return int(pc.index(self.recorded.view(pa.binary()), text.encode("utf-8", "surrogatepass")).as_py())
+
+    def matching(self, pattern: str, codes: Ints) -> Bool:
+        """Which codes stand for a recorded string that matches a regular expression."""
+        matches = np.zeros(len(self) + 1, np.bool_)
+        matches[codes] = True
+        matches[len(self._recorded) :] = False
+        if len(asked := np.flatnonzero(matches)):
+            texts = self._recorded if len(asked) == len(self._recorded) else self._recorded.take(asked)
+            matches[asked] = numbers_of(pc.match_substring_regex(texts.cast(pa.string()), pattern))
+        return matches[codes]
+
+
+def _finite(text: str) -> float:
+    if not np.isfinite(number := float(text)):
+        raise ValueError("JSON cannot hold it")
+    return number
+
+
+_DECODER = json.JSONDecoder(parse_constant=str, parse_float=_finite)
+
+
+def encode(*parts: tuple[Column | None, Ints], json: bool = False) -> tuple[Ints, Dictionary]:
+    """Encodes rows of several columns with one dictionary. json: whether to canonicalize the strings as JSON."""
+    taken = [column.take(rows) if column is not None and len(rows) else None for column, rows in parts]
+    given = [column for column in taken if column is not None]
+    if json and given and all(column.texts is None and column.values.dtype == np.int64 for column in given):
+        numbers, codes = factorize(np.concatenate([column.values[column.present] for column in given]))
+        present = [
+            np.zeros(len(rows), np.bool_) if c is None else c.present for c, (_, rows) in zip(taken, parts, strict=True)
+        ]
+        all_codes = np.full(sum(map(len, present)), NIL, np.int32)
+        all_codes[np.concatenate(present)] = codes
+        return all_codes, Dictionary(pa.array(numbers))
+    own_codes, texts = [], [pa.array(["null"], pa.string())]
+    for column, (_, rows) in zip(taken, parts, strict=True):
+        if column is None:
+            own_codes.append(np.zeros(len(rows), np.int32))
+            continue
+        encoded = (canonical(column) if json else column).to_arrow().dictionary_encode()
+        own = numbers_of(encoded.indices.fill_null(-1))
+        own_codes.append(np.where(own < 0, 0, own + sum(map(len, texts))))
+        texts.append(encoded.dictionary.cast(pa.string()))
+    merged = (_quote(pa.concat_arrays(texts)) if json else pa.concat_arrays(texts)).dictionary_encode()
+    return (numbers_of(merged.indices) - 1)[np.concatenate(own_codes)], Dictionary(merged.dictionary[1:])
+
+
+def _quote(values: pa.Array) -> pa.Array:
+    """Quotes bare strings, so that the value ``a`` in a table equals the element of ``["a"]``."""
+    as_json = pc.match_substring_regex(values, r'^(["\[{]|(-?\d+(\.\d+)?(e[+-]?\d+)?|true|false|null)$)')
+    if pc.all(as_json).as_py():
+        return values
+    bare = pc.invert(as_json)
+    return pc.replace_with_mask(values, bare, pa.array([*map(json_text, values.filter(bare).to_pylist())]))

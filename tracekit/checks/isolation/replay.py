@@ -1,0 +1,155 @@
+"""Replays the transactions in a given order, and says for each wrong read what would have to change."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import chain
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, inverse_permutation, order_by
+from tracekit.checks.consistency.digraph import adjacency, narrow
+from tracekit.checks.isolation import registers
+from tracekit.checks.isolation.choices import Choices
+from tracekit.checks.isolation.counters import sums
+from tracekit.checks.isolation.graph import SETUP_STEPS, Nodes
+from tracekit.checks.isolation.relations import NONE, Kind, Reads, at_or, between, edges
+from tracekit.checks.isolation.tables import paired
+from tracekit.checks.isolation.transactions import F, MicroOps
+from tracekit.checks.isolation.versions import Versions
+from tracekit.execution import Budget
+from tracekit.kernels.engine import kernels
+
+MAX_EDGES = 2_000_000
+"""One replay makes at most this many edges for ambiguous reads. The remaining reads wait for the next replay."""
+STEPS_PER_BUDGET_STEP = 4
+"""The reads and writes that are replayed in one budget step."""
+
+
+class Replay:
+    """The reads and writes of each transaction, ready to be replayed in many orders."""
+
+    def __init__(self, versions: Versions, reads: Reads, nodes: Nodes, budget: Budget) -> None:
+        self.versions, self.nodes, self.budget = versions, nodes, budget
+        self._ambiguous, self._reads, writes = reads[reads.writer == NONE], reads[reads.writer != NONE], versions.writes
+        first_read, self._read_row = adjacency(nodes.txns, self._reads.txn, np.arange(len(self._reads)))
+        first_write, self._write_row = adjacency(nodes.txns, writes.txn, np.arange(len(writes)))
+        table = np.stack([self._reads.key[self._read_row], self._reads.writer[self._read_row]], axis=1)
+        self._steps = first_read, narrow(table), first_write, narrow(writes.key[self._write_row])
+        self._alternatives = registers.alternatives(self._ambiguous, versions.one_of)
+        self._write_index = inverse_permutation(self._write_row)
+
+    def objections(self, order: Int64) -> Choices:
+        """Choices that every correct order satisfies and this one does not; none if it is correct.
+
+        O(n), or O(n log n) with ambiguous reads.
+        """
+        versions, budget = self.versions, self.budget
+        budget.take(SETUP_STEPS + (len(self._reads) + len(versions.writes)) // STEPS_PER_BUDGET_STEP)
+        parts, size = list(self._replay(order)), 0
+        if not versions.ambiguous:
+            return Choices.joined(parts)
+        budget.take(len(self._ambiguous) + len(versions.writes))
+        place = inverse_permutation(order)
+        store, counters = (_Store(some, self.nodes, place) for some in (versions.writes, versions.counters.changes))
+        unexplained = _unexplained(versions, store, self._ambiguous, self._alternatives)
+        for part in chain(unexplained, _miscounted(versions, counters)):
+            parts.append(part)
+            size += len(part.edges) + 100
+            budget.take(SETUP_STEPS + len(part.edges))
+            if size > MAX_EDGES or budget.left <= 0:
+                break
+        return Choices.joined(parts)
+
+    def _replay(self, order: Int64) -> Iterator[Choices]:
+        """The choices for wrong reads whose source is known, and for write conflicts."""
+        versions, nodes, writes, row = self.versions, self.nodes, self.versions.writes, self._write_row
+        of_key, following = np.empty(len(versions.txns.keys), np.int32), np.empty(len(writes), np.int32)
+        wrong, unseen = np.empty((len(self._reads), 2), np.int32), np.empty((len(writes), 2), np.int32)
+        run = kernels("replay", work=4 * (len(wrong) + len(unseen)) + self.budget.steps // 4)
+        first_commit = len(nodes) - nodes.txns if nodes.split else 0
+        sizes = run.replay(np.ascontiguousarray(order), first_commit, *self._steps, of_key, following, wrong, unseen)
+        read, last = wrong[: sizes[0]][order_by(self._read_row[wrong[: sizes[0], 0]])].T
+        reads = self._reads[self._read_row[read]]
+        # Every order puts a read after its source, so a wrong read sees a later write.
+        source = self._write_index[versions.write_of(reads.writer, reads.key)]
+        first = np.where(reads.writer == versions.txns.initial, of_key[reads.key], following[source])
+        reads, between_them = reads + reads[first != last], writes[row[np.append(first, last[first != last])]]
+        yield from _overwritten(reads, between_them, versions.txns.initial)
+        # Of two transactions that write one key, one must see the other.
+        pairs = row[unseen[: sizes[1]]]
+        pairs = pairs[order_by(writes.key[pairs[:, 0]])]
+        earlier, later = writes[pairs[:, 0]], writes[pairs[:, 1]]
+        yield Choices.either(later.at, between(Kind.WW, earlier, later), between(Kind.WW, later, earlier))
+
+
+class _Store:
+    """The writes, sorted by key and then by their commits in a given order."""
+
+    def __init__(self, writes: MicroOps, nodes: Nodes, place: Int64) -> None:
+        self.place = place
+        sort_keys = paired(writes.key, place[nodes.commit(writes.txn)], len(place))
+        order = order_by(sort_keys)
+        self.writes, self._sort_keys = writes[order], sort_keys[order]
+
+    def visible(self, reads: Reads | MicroOps) -> Int64:
+        """The last write of its key before each read, or `NONE`."""
+        last = np.searchsorted(self._sort_keys, paired(reads.key, self.place[reads.txn], len(self.place))) - 1
+        return np.where(at_or(self.writes.key, last) == reads.key, last, NONE)
+
+
+def _overwritten(reads: Reads, writes: MicroOps, initial: int) -> Iterator[Choices]:
+    """Choices for a write between a read and its source: it must come after the read, or before the source.
+
+    If there are several such writes, only the first and the last get a choice. The others usually move with them.
+    """
+    after = between(Kind.RW, reads, writes, reads.source)
+    before = edges(Kind.WW, writes.txn, reads.writer, writes.at, reads.source, reads.at)
+    written = reads.writer != initial
+    yield Choices.either(reads.at[~written], after[~written])
+    yield Choices.either(reads.at[written], after[written], before[written])
+
+
+def _unexplained(
+    versions: Versions, store: _Store, reads: Reads, alternatives: tuple[Int64, Reads]
+) -> Iterator[Choices]:
+    """Choices for an ambiguous read: the wrong write moves after it, or a right write moves between the two."""
+    last = store.visible(reads)
+    value = np.where(last == NONE, versions.initial.values[reads.key], at_or(store.writes.value, last))
+    which, allowed = alternatives
+    wrong_reads = np.ones(len(reads), np.bool_)
+    wrong_reads[which[value[which] == allowed.value]] = False
+    for row in np.flatnonzero(wrong_reads).tolist():
+        read = reads[[row]]
+        sources = versions.sources(read)
+        options, option = between(Kind.WR, sources, read), np.arange(len(sources))
+        if last[row] != NONE:
+            wrong = store.writes[last[[row]]]
+            options = between(Kind.RW, read, wrong) + options + between(Kind.WW, wrong, sources, read.at)
+            option = np.concatenate([[0], option + 1, option + 1])
+        yield Choices.single(reads.at[row], options, option)
+
+
+def _miscounted(versions: Versions, store: _Store) -> Iterator[Choices]:
+    """Choices for a wrong sum: it must lose some increments, gain others, or start from another write."""
+    changes, reads, initial = store.writes, versions.counters.reads, versions.counters.initial
+    sets, rows = changes.f == F.WRITE, np.arange(len(changes))
+    since = np.maximum.accumulate(np.where(sets | (np.diff(changes.key, prepend=NONE) != 0), rows, 0))
+    last = store.visible(reads)
+    excess = at_or(sums(changes.value, since) + initial * ~sets[since], last, initial) - reads.value
+    for row in np.flatnonzero(excess).tolist():
+        read, mine = (
+            reads[[row]],
+            rows[slice(*np.searchsorted(changes.key, reads.key[row] + np.arange(2, dtype=changes.key.dtype)))],
+        )
+        mine = mine[changes.txn[mine] != read.txn]
+        base = since[last[row]] if last[row] != NONE else NONE
+        pull = np.where(sets[mine], 0, np.sign(changes.value[mine]) * np.sign(excess[row]))
+        lose = mine[(mine >= base) & (mine <= last[row]) & ((pull > 0) | sets[mine])]
+        gain = mine[(pull < 0) | sets[mine]]
+        options = between(Kind.RW, read, changes[lose]) + between(Kind.WR, changes[gain[gain > last[row]]], read)
+        if base != NONE and sets[base]:
+            options += between(Kind.WW, changes[lose[lose != base]], changes[[base]], read.at)
+            options += between(Kind.WW, changes[[base]], changes[gain[gain < base]], read.at)
+        needed = 1 if sets[mine].any() else -(-abs(excess[row]) // np.abs(changes.value[mine]).max(initial=1))
+        yield Choices.single(reads.at[row], options, np.arange(len(options)), needed)

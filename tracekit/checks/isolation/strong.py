@@ -1,0 +1,105 @@
+"""Snapshot isolation and serializability: is there an order of the transactions in which every read is right?
+
+The problem is NP-complete (Papadimitriou 1979; Biswas & Enea 2019), but the order of completion is usually almost
+right. So that order is replayed, and only its errors become constraints. Cobra (Tan et al. 2020) and PolySI (Huang et
+al. 2023) prune and solve in the same way, but start with a constraint for every two writes of a key. A level holds
+only if a replay succeeds, never merely because no cycle could be inferred.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.base.words import count
+from tracekit.checks.isolation.graph import Decision, Graph, Nodes, reads_from, real_time, sessions, without_implied
+from tracekit.checks.isolation.levels import Level
+from tracekit.checks.isolation.relations import NONE, Edges, Kind, Reads, at_or, edges
+from tracekit.checks.isolation.replay import Replay
+from tracekit.checks.isolation.solver import Solver
+from tracekit.checks.isolation.tables import paired
+from tracekit.checks.isolation.versions import Versions
+from tracekit.checks.rules.facts import expand_ranges
+from tracekit.execution import Budget
+
+SUCCESSORS = 4
+"""This many known successors of a version get edges from its readers up front. The others get them on demand."""
+MIN_SHORTENED = 20_000
+"""From this many edges on, it pays to leave out those that session order implies."""
+
+
+def dependencies(versions: Versions, reads: Reads, level: Level, budget: Budget) -> Graph:
+    """The graph of the O(n) dependencies that need no search."""
+    txns, time_nodes = versions.txns, 0
+    known = versions.order + reads_from(txns, reads) + _anti_dependencies(versions, reads[reads.writer != NONE])
+    if level.sessions:
+        known += sessions(txns)
+    if level.real_time:
+        timed, time_nodes = real_time(txns)
+        known += timed
+    nodes = Nodes(len(txns) + 1, time_nodes, level.snapshots)
+    shortened = level.sessions and len(known) >= MIN_SHORTENED
+    return Graph(nodes, known, budget, without_implied(txns, nodes, known) if shortened else None)
+
+
+def _anti_dependencies(versions: Versions, reads: Reads) -> Edges:
+    """The edges from reads to the writes that replaced what they saw.
+
+    A write follows its predecessor in a known version order and the version that its transaction read. If it has
+    neither, it at least follows the initial version.
+    """
+    writes, order, txns = versions.writes, versions.order, versions.txns
+    ordered = versions.write_of(order.head, txns.steps.key[order.to])
+    write = np.append(ordered, versions.write_of(reads.txn, reads.key))
+    before, at = np.append(order.tail, reads.writer), np.append(order.to, at_or(writes.at, write[len(order) :]))
+    write, before, at = write[write != NONE], before[write != NONE], at[write != NONE]
+    first = np.flatnonzero(np.bincount(write, minlength=len(writes)) == 0)
+    write, at = np.append(write, first), np.append(at, writes.at[first])
+    version = paired(writes.key[write], np.append(before, np.full(len(first), txns.initial)), len(txns) + 1)
+    by_version, read = order_by(version), paired(reads.key, reads.writer, len(txns) + 1)
+    low, high = (np.searchsorted(version[by_version], read, side) for side in ("left", "right"))
+    read, later = expand_ranges(low, np.minimum(high, low + SUCCESSORS))
+    later = by_version[later]
+    known = edges(Kind.RW, reads.txn[read], writes.txn[write[later]], reads.at[read], at[later], reads.source[read])
+    return known[known.tail != known.head]
+
+
+def decide(versions: Versions, reads: Reads, graph: Graph, first: Int64) -> Decision:
+    """Adds forced edges to the graph until one of its orders is correct or it has a cycle.
+
+    first: the order to try first.
+    """
+    nodes, budget, evident = graph.nodes, graph.budget, len(graph.edges)
+    order: Int64 | None = first
+    solver, replay = None, Replay(versions, reads, nodes, budget)
+    while order is not None and len(wrong := replay.objections(order)):
+        if budget.left <= 0:
+            where = versions.txns.event(versions.txns.steps.txn[wrong.at.min()])
+            left = f"the last order that was tried fails at {count(len(unique(wrong.at)), 'step')} (first: {where})"
+            return Decision(graph, evident, order, reason=budget.spent.reworded(f"{budget.spent}: {left}"))
+        forced, wrong = wrong.pruned(graph.contradicts(wrong.edges, order))
+        if len(forced):
+            graph = graph.extended(forced)
+            order = graph.sorted(order)
+            if order is None or solver is None:
+                continue
+        if solver is None:
+            solver = Solver(wrong, graph, order)
+        else:
+            solver.add(wrong)
+        solved = solver.order(graph)
+        if solver.impossible:
+            return _explain_conflict(solver, graph, order, evident)
+        order = order if solved is None else solved
+    return Decision(graph, evident, order)
+
+
+def _explain_conflict(solver: Solver, graph: Graph, hint: Int64, evident: int) -> Decision:
+    """Prunes once more with all choices, because a cycle is easier to understand than a solver's proof."""
+    choices = solver.choices
+    while (order := graph.sorted(hint)) is not None:
+        forced, choices = choices.pruned(graph.contradicts(choices.edges, order))
+        if not len(forced):
+            return Decision(graph, evident, conflict=solver.conflict())
+        graph = graph.extended(forced)
+    return Decision(graph, evident)

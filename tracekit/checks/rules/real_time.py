@@ -1,0 +1,151 @@
+"""Which of two events of a timeline certainly came first in real time."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.statements import Assumed, Statement
+from tracekit.base.words import duration
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.checks.rules.timeline import Timeline
+from tracekit.order.offsets import UNBOUNDED, Offsets, offsets_of
+from tracekit.order.real_time import MAX_READING, Basis, Clocks, compare_clocks
+from tracekit.order.skew import UNDECLARED, Skew
+from tracekit.trace.guesses import Guess
+
+BY_MESSAGES = (
+    "clock offsets estimated from messages, assuming no drift or jumps (some messages are stamped as received before "
+    "they were sent)"
+)
+
+
+class RealTime:
+    """The real-time order of some events.
+
+    Messages decide first. Where they say nothing, a single recorder's order decides, or else the simulator's clock, or
+    else the processes' clocks as far as `compare_clocks` allows. `Past` answers a different question: what a process
+    could know.
+
+    Parameters
+    ----------
+    timeline: the events.
+    at: the positions of the events that matter. A clock is used only if all of them have a reading.
+    in_file_order: whether to use file order if nothing better is recorded.
+
+    Attributes
+    ----------
+    clock: the column of readings to which durations can be added; empty if there is none.
+    reading: int64, shape (n,): the reading at each position, or 0.
+    skew: how far the clocks of two processes may differ.
+    assumed: whether the processes are assumed to share one clock because nothing is declared.
+    total: whether one total order of all events decides, rather than several clocks.
+    text: the assumption that says where the order comes from.
+    """
+
+    def __init__(self, timeline: Timeline, at: Int64, in_file_order: bool = False) -> None:
+        self.timeline = timeline
+        self.clock = next((name for name in ("true_time_ns", "time_ns") if _usable(timeline, name, at)), "")
+        readable = timeline.present(self.clock) if self.clock else np.zeros(len(timeline.rows), np.bool_)
+        reading = timeline.numbers(self.clock)
+        self.known: Bool = readable & (reading > -MAX_READING) & (reading < MAX_READING)
+        self.reading: Int64 = np.where(self.known, reading, 0)
+        self.assumed, differ = False, ""
+        self._offsets: Offsets | None = None
+        self.skew = Skew.uniform(timeline.trace, 0)
+        if self.clock == "time_ns":
+            execution, everybody = timeline.execution, np.arange(len(timeline.trace.processes))
+            asked_ns = execution.options.skew_ns
+            clocks = compare_clocks(timeline.trace, everybody, asked_ns, lambda: execution.happens_before)
+            self.skew, self.assumed = clocks.skew, clocks.basis is Basis.ASSUMED and not asked_ns
+            # Messages in other parts may contradict the offsets that those of one part allow.
+            by_messages = clocks.basis is Basis.REFUTED and not timeline.by_column
+            self._offsets = offsets_of(execution.happens_before) if by_messages else None
+            differ = _describe(clocks, unique(timeline.process[at]), bool(asked_ns))
+            differ = BY_MESSAGES if self._offsets is not None else differ
+        self._time: Int64 | None = self.reading if self.clock else None
+        self.total, text = self.clock == "true_time_ns", differ or "happens-before only"
+        if timeline.one_recorder:
+            self._time, self.total, text = timeline.numbers("index"), True, "index (one recorder)"
+        elif self.total:
+            text = "the simulator's clock"
+        elif in_file_order and not self.clock:
+            self._time, self.total, text = timeline.rows, True, "file order (assumed to come from one recorder)"
+        self.text = Statement(Assumed.REAL_TIME, text)
+        if self.assumed and not self.total:
+            self.text = Guess(Assumed.REAL_TIME, "one shared clock", "assumed", "--skew DURATION")
+
+    def before(self, first: Int64, second: Int64) -> Bool:
+        """Whether each event in `first` certainly came before its partner in `second`. O(1) per pair."""
+        rows, process = self.timeline.rows, self.timeline.process
+        precedes = self.timeline.execution.happens_before.precedes
+        causal: Bool = precedes(rows[first], rows[second])
+        if self._time is None:
+            return causal
+        timed = self._time[first] < self._time[second]
+        if not self.total:
+            gap, bounded = self._ahead(process[first], process[second])
+            timed = bounded & (self._time[first] + gap < self._time[second])
+        return causal | (timed & ~precedes(rows[second], rows[first]))
+
+    def _ahead(self, first: Int64, second: Int64) -> tuple[Int64, Bool]:
+        """The most by which each second process's clock is ahead of the first's, and whether anything bounds that."""
+        if self._offsets is None:
+            bounded = (gap := self.skew[first, second]) < UNDECLARED
+        else:
+            bounded = (gap := self._offsets[first, second]) < UNBOUNDED
+        return np.where(bounded, gap, 0), bounded
+
+    def moments(self, at: Int64) -> tuple[Int64, int] | None:
+        """The times of some events and the largest skew between them; None if they cannot be compared."""
+        among = unique(self.timeline.process[at.ravel()])
+        skew = 0 if self.total else self.skew.largest(among)
+        return None if self._time is None or skew >= UNDECLARED else (self._time[at], skew)
+
+    def passed(self, since: Int64, until: Int64, at: Int64) -> Answers:
+        """Whether an instant had passed at each event in `at`. Each instant lies between two events, or is one.
+
+        since: an event at which it had not yet passed. until: one at which it had, or -1 if none is known.
+        """
+        come = (until >= 0) & ((until == at) | self.before(until, at))
+        return np.where(come, YES, np.where((since == at) | self.before(at, since), NO, MAYBE))
+
+    def excuse(self, *pairs: tuple[int, int]) -> dict[str, int]:
+        """The smallest skew that could reverse one of some pairs of events, as a fact for a violation.
+
+        It is empty unless their order rests on the assumption of one shared clock.
+        """
+        first, second = np.array(pairs, np.int64).reshape(-1, 2).T
+        rows, gaps = self.timeline.rows, self.reading[second] - self.reading[first]
+        gaps = gaps[~self.timeline.execution.happens_before.precedes(rows[first], rows[second]) & (gaps > 0)]
+        return {"excused_by_skew_ns": int(gaps.min())} if self.assumed and not self.total and len(gaps) else {}
+
+    def shows(self, time: Int64, process: Int64, at: Int64) -> Answers:
+        """Whether each time on the clock of a process had been reached at the corresponding event."""
+        there, here = self.reading[at], self.timeline.process[at]
+        (ahead, capped), (behind, floored) = self._ahead(process, here), self._ahead(here, process)
+        reached, early = capped & (time + ahead <= there), floored & (there + behind < time)
+        return np.where(self.known[at] & reached, YES, np.where(self.known[at] & early, NO, MAYBE))
+
+    def in_order(self, at: Int64) -> Int64:
+        """Indices that sort events roughly by real time. The order is a heuristic, not evidence."""
+        rows = self.timeline.rows[at]
+        lamport = self.timeline.execution.happens_before.lamport(rows)
+        return np.lexsort((rows, lamport) if self._time is None else (rows, lamport, self._time[at]))
+
+
+def _usable(timeline: Timeline, name: str, at: Int64) -> bool:
+    column = timeline.trace.get(name)
+    if column is None or column.texts is not None or column.values.dtype != np.int64 or not len(at):
+        return False
+    reading = timeline.numbers(name)[at]
+    return bool((timeline.present(name)[at] & (reading > -MAX_READING) & (reading < MAX_READING)).all())
+
+
+def _describe(clocks: Clocks, processes: Int64, asked: bool) -> str:
+    if clocks.basis is Basis.REFUTED:
+        return "happens-before only, because some messages are stamped as received before they were sent"
+    one_process = len(processes) < 2 and clocks.skew.common < UNDECLARED
+    if one_process or (clocks.basis is Basis.ASSUMED and not asked):
+        return "one shared clock (assumed)"
+    return f"clocks that differ by at most {duration(clocks.skew.largest_declared(processes))}"

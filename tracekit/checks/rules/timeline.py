@@ -1,0 +1,446 @@
+"""A trace as a timeline: one process after another, each in program order, with the state after every event.
+
+An index into the timeline is a *position*, usually called `at`. It is not a row of the trace. A value that an event
+does not record is unchanged since the previous event of its process.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property
+from itertools import pairwise
+from typing import Any, Self
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tracekit.base.arrays import Bool, Int64, factorize, inverse_permutation, isin, order_by, unique
+from tracekit.base.statements import Statement, Why
+from tracekit.base.words import with_subjects
+from tracekit.checks.rules import witness
+from tracekit.checks.rules.facts import FactsT
+from tracekit.checks.rules.gaps import AssumedWhole, DeclaredWhole, Gaps, whole_run
+from tracekit.execution import Execution, transient
+from tracekit.results import Violation
+from tracekit.trace.columns import Column, ListColumn
+from tracekit.trace.packed import Expanding, Packed, in_runs
+from tracekit.trace.schema import Kind
+
+
+def _by_position(execution: Execution) -> tuple[Int64, Int64 | Packed, Bool]:
+    """The `process`, `begin` and `first` of `Timeline`. All families share them."""
+    starts = execution.program_order.starts
+    first = np.zeros(starts[-1], np.bool_)
+    first[starts[:-1][np.diff(starts) > 0]] = True
+    sizes = np.diff(starts)
+    return np.repeat(np.arange(len(sizes)), sizes), in_runs(np.repeat(starts[:-1], sizes)), first
+
+
+def _names_by_position(execution: Execution) -> NDArray[Any]:
+    column, rows = execution.trace.get("name"), execution.program_order.rows
+    return rows if column is None else column.values[rows]
+
+
+@transient
+class Timeline:
+    """Columns and states by position. A family of checks subclasses this to add its own relations.
+
+    Attributes
+    ----------
+    rows, process: int64, shape (n,): the trace's row and the process at each position.
+    first: bool, shape (n,): whether the event is its process's first.
+    begin: int64, shape (n,): the position of the first event of the same process.
+    """
+
+    names_from: Sequence[str] = ("peer",)
+    """Columns that may name processes which have no recorded event."""
+    begin: Expanding[Int64] = Expanding()
+
+    def __init__(self, execution: Execution) -> None:
+        self.execution, self.trace = execution, execution.trace
+        self.rows = execution.program_order.rows
+        self.process, self.begin, self.first = execution.derive(_by_position)
+
+    @property
+    def positions(self) -> Int64:
+        """Shape (n,): the position of each row of the trace."""
+        return inverse_permutation(self.rows)
+
+    # What a part of a large run must take from the whole (`tracekit.analysis.parts`)
+
+    @property
+    def of_run(self) -> Self:
+        """This view itself, or the same view of the run's sample, which has every sort of event at every process."""
+        return self if self.trace.outline is None else whole_run(self.execution).derive(type(self))
+
+    @property
+    def by_column(self) -> bool:
+        """Whether other parts have events of the same period. Their messages may order events that seem concurrent."""
+        return self.trace.outline is not None and self.trace.outline.by_column
+
+    def in_run(self, processes: Callable[[Self], Bool]) -> Bool:
+        """Shape (names,): the processes that a function of a view chooses here, or in the run's sample."""
+        if (whole := self.of_run) is self:
+            return processes(self)
+        return processes(self) | self.among({whole.names[code] for code in np.flatnonzero(processes(whole)).tolist()})
+
+    def records_in_run(self, events: Callable[[Self], Bool]) -> Bool:
+        """Like `AssumedWhole.records`, but events in other parts of the run count too."""
+        shown = self.in_run(lambda view: view.shows(events(view)))
+        return self.assumed_whole.processes & (shown | (self.among(self.gaps.declared_all) & shown.any()))
+
+    # Columns
+
+    def integer_type(self, column: str) -> type[Any]:
+        """The type in which `numbers` and `texts` return a column. A family may save memory with a narrower one."""
+        return np.int64
+
+    def numbers(self, column: str) -> Int64:
+        """A column of integers; -1 where absent."""
+        data, kind = self.trace.get(column), self.integer_type(column)
+        if data is None or data.texts is not None:
+            return np.full(len(self.rows), -1, kind)
+        return data.gather(self.rows, kind)
+
+    def texts(self, column: str, code: Callable[[str], int] | None = None, at: Int64 | slice = slice(None)) -> Int64:
+        """A column of strings as codes; -1 where absent.
+
+        code: maps a string to its code. By default the codes are arbitrary, but equal for equal strings.
+        at: the positions to read.
+        """
+        data, rows = self.trace.get(column), self.rows[at]
+        if data is None or data.texts is None:
+            return np.full(len(rows), -1, self.integer_type(column))
+        codes = range(len(data.texts)) if code is None else map(code, data.texts.to_pylist())
+        coded: Int64 = np.array([*codes, -1], self.integer_type(column))[data.values[rows]]
+        return coded
+
+    def values(self, column: str, code: Callable[[str], int] | None = None) -> Int64:
+        """A column of strings or numbers as codes, equal for equal values; -1 where absent.
+
+        code: maps a value, as a string, to its code. Pass it when several columns must share their codes.
+        """
+        data = self.trace.get(column)
+        if data is None or data.texts is not None:
+            return self.texts(column, code)
+        distinct, codes = factorize(data.values)
+        if code is not None:
+            codes = np.array([code(str(value)) for value in distinct.tolist()], np.int64)[codes]
+        return np.where(data.present, codes, -1)[self.rows]
+
+    def flags(self, column: str, absent: bool = False) -> Bool:
+        """A column of booleans."""
+        data = self.trace.get(column)
+        if data is None or data.dtype != np.bool_:
+            return np.full(len(self.rows), absent)
+        flags: Bool = np.where(data.present, data.values, absent)[self.rows]
+        return flags
+
+    def present(self, column: str) -> Bool:
+        """Which events have a value in this column."""
+        data = self.trace.columns.get(column)
+        return np.zeros(len(self.rows), np.bool_) if data is None else data.present[self.rows]
+
+    def named(self, *names: str) -> Bool:
+        """Which events have one of these names."""
+        column = self.trace.get("name")
+        codes = [] if column is None or column.texts is None else map(column.code, names)
+        return isin(self.execution.derive(_names_by_position), [code for code in codes if code >= 0])
+
+    def kind(self, *kinds: Kind) -> Bool:
+        """Which events have one of these kinds."""
+        return isin(self._kind, kinds)
+
+    @cached_property
+    def _kind(self) -> NDArray[np.int8]:
+        return self.trace.kind[self.rows]
+
+    @cached_property
+    def one_recorder(self) -> bool:
+        """Whether the column `index` is a total order of all events that agrees with each process's own order."""
+        data = self.trace.get("index")
+        if data is None or data.texts is not None or not self._everywhere("index"):
+            return False
+        index = self.numbers("index")
+        rises = bool((self.first[1:] | (index[1:] > index[:-1])).all())
+        return rises and len(unique(index)) == len(index)
+
+    @cached_property
+    def time_rank(self) -> Int64:
+        """Each event's rank in real time, if one recorder or the simulator's clock saw them all; otherwise empty."""
+        column = "index" if self.one_recorder else "true_time_ns"
+        data = self.trace.get(column)
+        if data is None or data.texts is not None or not self._everywhere(column):
+            return np.empty(0, np.int64)
+        rank = inverse_permutation(order_by(data.values.astype(np.int64, copy=False)))[self.rows]
+        return rank if bool((self.first[1:] | (np.diff(rank) > 0)).all()) else rank[:0]
+
+    def _everywhere(self, column: str) -> bool:
+        return all(bool(trace.columns[column].present.all()) for trace in (self.trace, self.trace.whole))
+
+    # Processes. A process's code is its index in `names`.
+
+    @cached_property
+    def names(self) -> tuple[str, ...]:
+        """The trace's processes, followed by those that are only mentioned (see `names_from`)."""
+        mentioned = (name for column in self.names_from for name in self.distinct(column))
+        return tuple(dict.fromkeys((*self.trace.processes, *mentioned)))
+
+    @cached_property
+    def codes(self) -> dict[str, int]:
+        """The code of each process, by name."""
+        return {name: code for code, name in enumerate(self.names)}
+
+    @cached_property
+    def byzantine(self) -> tuple[str, ...]:
+        """Processes that the run or a `fault.byzantine` event declares Byzantine."""
+        return self.trace.whole.byzantine
+
+    @cached_property
+    def honest(self) -> Bool:
+        """Shape (names,): which processes are not Byzantine. Rules bind only these."""
+        return np.array([name not in self.byzantine for name in self.names], np.bool_)
+
+    @cached_property
+    def peer(self) -> Int64:
+        """The process at the other end of each message, as recorded or else as matched; -1 if unknown."""
+        peer = self.texts("peer", lambda name: self.codes.get(name, -1))
+        if not (self.kind(Kind.SEND, Kind.RECEIVE) & (peer < 0)).any():
+            return peer
+        process, sends, other = self.trace.process, self.execution.messages.send_of, np.full(len(self.rows), -1)
+        receives = np.flatnonzero(sends >= 0)
+        sends = sends[receives]
+        other[sends] = process[receives]
+        other[sends[other[sends] != process[receives]]] = -1  # Several processes received it.
+        other[receives] = process[sends]
+        return np.where(peer < 0, other[self.rows], peer)
+
+    def distinct(self, column: str) -> list[str]:
+        """The distinct strings in a column, or in its lists."""
+        lists = self.trace.lists(column)
+        data = self.trace.get(column) if lists is None else lists.items
+        if not isinstance(data, Column) or data.texts is None:
+            return []
+        return [text for text in data.texts.to_pylist() if text]
+
+    def listed(self, column: str) -> tuple[Int64, Int64]:
+        """Flattens a column of lists of names. Returns each listed process and the position of its event."""
+        lists = self.trace.lists(column)
+        if lists is None or not isinstance(lists.items, Column) or lists.items.texts is None:
+            return np.empty(0, np.int64), np.empty(0, np.int64)
+        codes = np.array([*(self.codes.get(text, -1) for text in lists.items.texts.to_pylist()), -1], np.int64)
+        process, at = codes[lists.items.values], np.repeat(self.positions, np.diff(lists.offsets))
+        return process[process >= 0], at[process >= 0]
+
+    def groups(self, *columns: str) -> tuple[Int64, list[tuple[tuple[int, ...], ...]]]:
+        """Codes the sets of processes in columns of lists of names. O(listed names).
+
+        Returns a code for each position (-1 where the first column is absent) and, for each code, the processes in each
+        column. Sets are compared by the sum of a pseudorandom number per name.
+        """
+        lists = [self.trace.lists(column) for column in columns]
+        codes = np.full(len(self.rows), -1)
+        if lists[0] is None:
+            return codes, []
+        at = np.flatnonzero(lists[0].present[self.rows])
+        keys = np.stack([_set_hashes(column, self.rows[at]) for column in lists])
+        _, example, code = np.unique(keys, axis=1, return_index=True, return_inverse=True)
+        codes[at] = code.reshape(-1)
+        named = [[column.at(int(row)) if column else () for column in lists] for row in self.rows[at[example]]]
+        return codes, [tuple(self.group(names or ()) for names in one) for one in named]
+
+    def group(self, names: Iterable[str | None]) -> tuple[int, ...]:
+        """The distinct codes of these processes, sorted."""
+        return tuple(sorted({self.codes[name] for name in names if name}))
+
+    # State before and after each event
+
+    def carry_forward(self, values: Int64, known: Bool) -> Int64:
+        """The latest known value within each process; -1 until there is one."""
+        if not known.any():
+            return np.full(len(values), -1, np.result_type(values, -1))
+        if known.all():
+            return values.copy()
+        at = np.flatnonzero(known | self.first)
+        return np.repeat(np.where(known[at], values[at], -1), np.diff(at, append=len(values)))
+
+    def before(self, values: NDArray[Any]) -> NDArray[Any]:
+        """The value before each event; -1 at a process's first event."""
+        earlier = np.empty(len(values), np.result_type(values, np.int8))
+        earlier[1:] = values[:-1]
+        earlier[self.first] = -1
+        return earlier
+
+    def running_max(self, values: Int64) -> Int64:
+        """The largest value so far within each process."""
+        maxima = np.empty_like(values)
+        for start, end in pairwise(np.append(np.flatnonzero(self.first), len(maxima)).tolist()):
+            maxima[start:end] = np.maximum.accumulate(values[start:end])
+        return maxima
+
+    def since(self, values: Int64, at: int) -> int:
+        """The position since which the process has had the value that it has at `at`."""
+        other = np.flatnonzero(values[self.begin[at] : at] != values[at])
+        return int(self.begin[at] + (other[-1] + 1 if len(other) else 0))
+
+    # What each process records. Only there does the absence of an event prove that it did not happen.
+
+    def records(self, events: Bool) -> Bool:
+        """Shape (names,): processes that record every event of this sort, so that an absent one did not happen.
+
+        These have at least one of `events`, and their logs are declared whole (see `tracekit.checks.rules.gaps`).
+        """
+        recorded, policy = self.assumed_whole.records(events), self.execution.derive(DeclaredWhole)
+        for process in np.flatnonzero(recorded).tolist():
+            recorded[process] = policy.why_incomplete(process) is None
+        return recorded
+
+    @cached_property
+    def assumed_whole(self) -> AssumedWhole:
+        """The policy that trusts a log unless something shows a gap. On its own it is not safe against cut logs."""
+        return AssumedWhole(self)
+
+    @property
+    def gaps(self) -> Gaps:
+        """The facts about what the recording lacks."""
+        return self.execution.derive(Gaps)
+
+    def among(self, names: Container[str]) -> Bool:
+        """Shape (names,): which processes are among these, such as `Gaps.declared_starts`."""
+        return np.array([name in names for name in self.names], np.bool_)
+
+    def shows(self, events: Bool) -> Bool:
+        """Shape (names,): which processes have one of these events, given as a mask by position."""
+        return np.bincount(self.process[events], minlength=len(self.names)) > 0
+
+    def merely_counts(self, command: str, index: str) -> tuple[Statement, ...]:
+        """A reason if every command is spelled like its index, so that no two commands at an index can differ."""
+        commands, indices = self.trace.get(command), self.trace.get(index)
+        if commands is None or indices is None or indices.texts is not None:
+            return ()
+        rows = np.flatnonzero(commands.present & indices.present)
+        if len(rows) < 2 or str(commands.at(rows[0])) != str(indices.at(rows[0])):
+            return ()
+        command_texts, index_texts = (column.take(rows).to_arrow().cast("string") for column in (commands, indices))
+        if not command_texts.equals(index_texts):
+            return ()
+        return (Statement(Why.NOTHING_EXAMINED, f"{command} always equals {index}, so no two commands can differ"),)
+
+    def partly_recorded(self, events: Bool, column: str) -> tuple[Statement, ...]:
+        """A reason if some of these events lack a column that others have, so that they cannot be grouped."""
+        present = self.present(column)
+        lacking = np.flatnonzero(events & ~present)
+        anywhere = self.trace.whole.columns.get(column)
+        if not len(lacking) or not (present.any() or (anywhere is not None and anywhere.present.any())):
+            return ()
+        return (Statement(Why.FIELD_MISSING, f"{column} is missing at {self.event(int(lacking[0]))}"),)
+
+    def starts_with(self, *names: str) -> Bool:
+        """Shape (names,): processes whose first event of the domain is one of these, such as ``raft.init``.
+
+        A start event elsewhere in the log proves nothing, because a log that begins late may contain a later restart.
+        """
+        if self.by_column:
+            whole = whole_run(self.execution).derive(Timeline)
+            return self.among({whole.names[code] for code in np.flatnonzero(whole.starts_with(*names)).tolist()})
+        domains = tuple(f"{name.partition('.')[0]}." for name in names)
+        at = np.flatnonzero(self.named(*(name for name in self.trace.names if name.startswith(domains))))
+        first = at[np.unique(self.process[at], return_index=True)[1]]
+        return isin(np.arange(len(self.names)), self.process[first[self.named(*names)[first]]])
+
+    @property
+    def unhealed(self) -> Statement | None:
+        """Why a fault may have lasted until the end; None if all are known to be repaired."""
+        faults = np.flatnonzero(self.kind(Kind.FAULT))[-1:]
+        if len(faults) and not self.named("fault.heal")[faults[0]]:
+            sentence = f"the last fault, {self.event(faults[0])}, is not known to be repaired (no fault.heal after it)"
+            return Statement(Why.NOT_SETTLED, sentence)
+        return None
+
+    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
+        """Why the values of these fields cannot be used, so that the check cannot hold. A family overrides this."""
+        return ()
+
+    # Descriptions
+
+    def value(self, column: str, at: int | np.integer[Any]) -> Any:
+        """The value of a column at a position."""
+        return self.trace.columns[column].at(int(self.rows[at]))
+
+    def name(self, at: int | np.integer[Any]) -> str:
+        """The name of the process at a position."""
+        return self.names[int(self.process[at])]
+
+    def rows_at(self, at: Int64) -> Int64:
+        """The trace's rows at some positions."""
+        return self.rows[at]
+
+    def event(self, at: int | np.integer[Any]) -> str:
+        """The event's public name: ``n1:40``."""
+        return self.trace.event(int(self.rows[at]))
+
+    def text(self, at: int | np.integer[Any]) -> str:
+        """What the event did, in a few words."""
+        return self.execution.text(int(self.rows[at]))
+
+    def in_file_order(self, facts: FactsT) -> FactsT:
+        """Sorts facts by the trace's rows, which is usually the order in which they happened."""
+        return facts[order_by(self.rows[facts.at])]
+
+    def violation(
+        self,
+        anomaly: str,
+        summary: str,
+        events: Iterable[tuple[int | np.integer[Any], str]],
+        facts: Mapping[str, Any],
+        damage: str = "",
+        rivals: Iterable[int | np.integer[Any]] = (),
+        draw: Callable[[Sequence[int], Mapping[str, Any]], Mapping[str, Any] | None] | None = None,
+        missing: str = "",
+    ) -> Violation:
+        """Builds a violation from the position and description of each event. The rule was broken at the last one.
+
+        rivals: the positions of events that contradict each other, if the rule does not say which one is wrong.
+        draw: replaces `picture`, for a family whose picture needs more than its timeline.
+        missing: what a single missing line would have to record to explain the violation, if one could.
+        """
+        events = list(events)
+        positions = {self.event(at): int(at) for at, _ in events}
+        rows = [(int(self.rows[at]), text) for at, text in events]
+        summary, damage = (with_subjects(text, self.codes) for text in (summary, damage))
+        violation = witness.violation(self.execution, anomaly, summary, rows, facts=facts, damage=damage)
+        picture = (draw or self.picture)([positions[event.event] for event in violation.events], facts)
+        others = tuple(self.event(at) for at in rivals if at != events[-1][0])
+        unless = f"One missing line would explain this: {missing}." if missing else ""
+        return replace(violation, moment=picture, rivals=others, unless=unless)
+
+    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+        """The data for the family's picture of a violation (`Violation.moment`), or None if it has no picture.
+
+        positions: the violation's events, in the order of its steps.
+        facts: the violation's facts.
+        """
+        return None
+
+
+def splitmix64(count: int) -> Int64:
+    """Shape (count,): fixed pseudorandom numbers. Two different subsets have the same sum with probability 2^-64.
+
+    This is SplitMix64 (Steele, Lea & Flood, OOPSLA 2014). Importing numpy.random would take longer than checking a
+    small trace.
+    """
+    mixed = np.arange(1, count + 1, dtype=np.uint64) * np.uint64(0x9E3779B97F4A7C15)
+    mixed = (mixed ^ (mixed >> np.uint64(30))) * np.uint64(0xBF58476D1CE4E5B9)
+    mixed = (mixed ^ (mixed >> np.uint64(27))) * np.uint64(0x94D049BB133111EB)
+    numbers: Int64 = (mixed ^ (mixed >> np.uint64(31))).view(np.int64)
+    return numbers
+
+
+def _set_hashes(lists: ListColumn | None, rows: Int64) -> Int64:
+    """A hash of each row's list of names that ignores their order."""
+    if lists is None or not isinstance(lists.items, Column) or lists.items.texts is None or not len(lists.items):
+        return np.zeros(len(rows), np.int64)
+    with np.errstate(over="ignore"):
+        sums = np.concatenate([[0], np.cumsum(splitmix64(len(lists.items.texts) + 1)[lists.items.values])])
+        return np.asarray(sums[lists.offsets[rows + 1]] - sums[lists.offsets[rows]], np.int64)

@@ -1,0 +1,241 @@
+"""Chooses what explains each event: a finding that ends at it, or else the strongest model that holds."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+
+from tracekit.analysis.result import RunResult
+from tracekit.analysis.whole import analyze, frozen
+from tracekit.base.statements import Assumed, code_of
+from tracekit.base.words import listed
+from tracekit.checks.consistency import ladder
+from tracekit.checks.consistency.doubts import doubts_of
+from tracekit.checks.consistency.history import history_of, transactional
+from tracekit.checks.consistency.linearizability import readings
+from tracekit.checks.consistency.subhistories import select_entries
+from tracekit.execution import Budget, Execution
+from tracekit.explain.why.explanation import Explanation, Phrases
+from tracekit.explain.why.linearizable import explain_position
+from tracekit.explain.why.orders import linearize, timed_subhistories
+from tracekit.explain.why.sessions import RULES, SessionCertificate
+from tracekit.explain.why.transactions import CommitOrder
+from tracekit.history.models import ANY
+from tracekit.history.operations import NEVER
+from tracekit.results import CheckResult, Verdict, Violation, WitnessEvent
+
+QUICK_BUDGET_S = 2.0
+"""The budget for deriving orders if the caller does not ask to be thorough."""
+
+LEVELS = tuple(ladder.in_turn(name for name in ladder.RELATED if name.startswith("isolation.")))
+"""The isolation levels, strongest first."""
+
+
+def explain(
+    execution: Execution, result: RunResult, rows: Iterable[int], thorough: bool = False
+) -> dict[int, Explanation]:
+    """Explains some events of a run that was analyzed whole, by row. Work on one key or model is shared among them.
+
+    An invocation gets the same explanation as its completion.
+
+    thorough: use the whole budget, run the models that `result` has not decided, and look for a violation at an
+        operation that `result` does not list. It is meant for a few events.
+    """
+    rows, operations = list(rows), execution.operations
+    operation_of = np.full(len(execution.trace) + 1, -1)
+    operation_of[operations.invoke] = operation_of[operations.completion] = np.arange(len(operations))
+    explainer = _Explainer(execution, result, thorough)
+    explained = explainer.of_operations(sorted(set(operation_of[rows].tolist()) - {-1}))
+    return {row: explained.get(int(operation_of[row])) or explainer.of_other_event(row) for row in rows}
+
+
+class _Explainer:
+    def __init__(self, execution: Execution, result: RunResult, thorough: bool) -> None:
+        self.execution, self.thorough = execution, thorough
+        self.checks = {check.check: check for check in result.checks}
+        self.violated = [check for check in result.required if check.verdict is Verdict.VIOLATED]
+        self.findings: dict[str, Violation] = {}
+        for check in sorted(self.violated, key=lambda check: (check.implied_by is not None, check.position)):
+            for violation in check.violations:
+                self.findings.setdefault(violation.culprit or "", replace(violation, check=check.check))
+        budget_s = execution.options.budget_s
+        self.budget = Budget(budget_s if thorough else min(budget_s, QUICK_BUDGET_S))
+
+    @property
+    def phrases(self) -> Phrases:
+        return self.execution.derive(_phrases)
+
+    def of_other_event(self, row: int) -> Explanation:
+        subject = self.execution.witness([row])[0]
+        if violation := self.findings.get(subject.event):
+            return Explanation(subject, violation.check, (), violation=violation)
+        why = "This event is not a client's call or response, and only those have a certificate."
+        return Explanation(subject, "", (why, *self._in_findings({subject.event})))
+
+    def of_operations(self, operations: list[int]) -> dict[int, Explanation]:
+        explained = {one: finding for one in operations if (finding := self._finding_at(one))}
+
+        def left() -> list[int]:
+            return [operation for operation in operations if operation not in explained]
+
+        if self.execution.excerpt is not None:
+            why = "This is an excerpt, so it cannot show that a response is allowed. Ask about the original run."
+            return explained | {one: Explanation(self._subject(one), "", (why,)) for one in left()}
+        for attempt in self._attempts():
+            explained |= attempt(left()) if left() else ()
+        explained |= {one: Explanation(self._subject(one), "", tuple(self._why_none(one))) for one in left()}
+        return {operation: self._with_context(operation, one) for operation, one in explained.items()}
+
+    def _attempts(self) -> list[Callable[[list[int]], Iterable[tuple[int, Explanation]]]]:
+        """The ways to explain operations, from the strongest.
+
+        A session guarantee says so little about a read that a linearization of its key alone explains it better.
+        """
+
+        def by_model(name: str, operations: list[int]) -> Iterable[tuple[int, Explanation]]:
+            check = self._holds(name)
+            if check is None or check.implied_by is not None:
+                return ()
+            if name == ladder.LINEARIZABLE:
+                return self._by_linearization(operations)
+            return self._by_certificate(check, operations)
+
+        def by_own_key(operations: list[int]) -> Iterable[tuple[int, Explanation]]:
+            check = self.checks.get(ladder.LINEARIZABLE)
+            return () if check is None or check.verdict is Verdict.HOLDS else self._by_linearization(operations)
+
+        levels = [partial(by_model, name) for name in LEVELS]
+        if self.phrases.transactions:
+            return [*levels]
+        models = [partial(by_model, name) for name in (ladder.LINEARIZABLE, *RULES) if name.startswith("consistency.")]
+        guarantees = [partial(by_model, name) for name in RULES if name.startswith("session.")]
+        return [*models, *(() if self.checks.keys().isdisjoint(LEVELS) else levels), by_own_key, *guarantees]
+
+    def _holds(self, name: str) -> CheckResult | None:
+        """The result of a model if it holds. A thorough search runs those that were skipped or only implied."""
+        known = self.checks.get(name)
+        refuted = any(self.checks.get(weaker, CheckResult()).violations for weaker in ladder.implied(name))
+        if self.thorough and not refuted and (known is None or (known and known.implied_by)):
+            judged = next((one for one in analyze(self.execution, check=name).checks if one.check == name), None)
+            if judged is not None and (judged.verdict is not Verdict.UNKNOWN or name == ladder.LINEARIZABLE):
+                known = self.checks[name] = replace(judged, required=False)
+        return known or None
+
+    def _subject(self, operation: int) -> WitnessEvent:
+        step = self.phrases.step(operation)
+        if self.phrases.transactions:
+            step = replace(step, text=self.execution.text(self.phrases.history.row(operation, completed=True)))
+        return step
+
+    def _events(self, operation: int) -> set[str]:
+        return {self.phrases.history.event(operation, completed) for completed in (False, True)}
+
+    def _finding_at(self, operation: int) -> Explanation | None:
+        violation = next(filter(None, map(self.findings.get, sorted(self._events(operation)))), None)
+        violation = violation or (self._unlisted_violation(operation) if self.thorough else None)
+        if violation is None:
+            return None
+        return Explanation(self._subject(operation), violation.check, (), violation=violation)
+
+    def _unlisted_violation(self, operation: int) -> Violation | None:
+        """A result lists one violation for each key. Without the key's other reads, a later one comes first."""
+        if self.execution.excerpt or all(
+            check.check != ladder.LINEARIZABLE or check.implied_by for check in self.violated
+        ):
+            return None
+        subhistories = self.execution.derive(timed_subhistories)
+        if subhistories is None or subhistories.history.execution is not self.execution:
+            return None
+        if self.execution.derive(doubts_of).missing or len(subhistories.actions.lost) + len(
+            subhistories.actions.malformed
+        ):
+            return None
+        a, key = subhistories.actions, int(subhistories.history.keys[0][operation])
+        kept = (subhistories.key == key) & ((a.effect != ANY) | (a.operation == operation))
+        judgement = readings.judge_all_readings(select_entries(subhistories, kept), self.budget)
+        broken = judgement.found.broken.get(key)
+        violation = broken.describe(self.budget) if broken else None
+        if violation is None or violation.culprit not in self._events(operation):
+            return None
+        return replace(violation, check=ladder.LINEARIZABLE)
+
+    def _by_linearization(self, operations: list[int]) -> Iterator[tuple[int, Explanation]]:
+        subhistories, check = self.execution.derive(timed_subhistories), self.checks[ladder.LINEARIZABLE]
+        if subhistories is None or (not check and subhistories.history.execution is not self.execution):
+            return
+        key_of, end, until = subhistories.history.keys[0], subhistories.history.operations.end, dict[int, int]()
+        for operation in operations:
+            key = int(key_of[operation])
+            until[key] = max(until.get(key, -NEVER), int(end[operation]))
+        linearizations = linearize(subhistories, until, self.budget)
+        for operation in operations:
+            linearization = linearizations.get(int(key_of[operation]))
+            if linearization is None:
+                continue
+            position, name = linearization.position(operation), self.phrases.history.object_name(operation)
+            if linearization.is_prefix and (position is None or linearization.part.actions.end[position] == NEVER):
+                continue
+            sentences, order = explain_position(self.phrases, linearization, operation)
+            if not check:
+                scope = " up to this response" if linearization.is_prefix else ""
+                sentences = (f"As recorded, the operations on {name} are linearizable{scope}.", *sentences)
+            yield operation, Explanation(self._subject(operation), check.check, sentences, order)
+
+    def _by_certificate(self, check: CheckResult, operations: list[int]) -> Iterator[tuple[int, Explanation]]:
+        certificate = (CommitOrder if check.check in LEVELS else SessionCertificate)(self.execution, check)
+        for operation in operations:
+            if explained := certificate.explain(operation):
+                yield operation, Explanation(self._subject(operation), check.check, *explained)
+
+    def _why_none(self, operation: int) -> Iterator[str]:
+        models = [check for name, check in self.checks.items() if name in ladder.RELATED]
+        if holding := [check.check for check in models if check and check.implied_by is None]:
+            yield f"The run satisfies {listed(holding)}, but no order for this operation was kept or found."
+            if ladder.LINEARIZABLE in holding:
+                yield "A larger --budget may find one."
+            return
+        yield "No consistency model is known to hold for this run, so no certificate explains this operation."
+        for check in models:
+            if check.reasons and (check.required or check.check == ladder.LINEARIZABLE):
+                yield f"{check.check} is undecided: {check.reasons[0].rstrip('.')}."
+
+    def _with_context(self, operation: int, explanation: Explanation) -> Explanation:
+        """Adds what the explanation assumes, and keeps it from being read as a pass of the run."""
+        check = self.checks.get(explanation.check, CheckResult())
+        assumed = list(check.rests_on)
+        if explanation.violation is not None:
+            return replace(explanation, rests_on=check.rests_on)
+        if explanation.check and all(code_of(one) is not Assumed.REAL_TIME for one in assumed):
+            assumed.append(self.execution.operations.real_time.text)
+        context = [*self._in_findings(self._events(operation))] or [*self._other_violations()]
+        context += self._forbidden_by(self._events(operation))
+        return replace(explanation, sentences=(*explanation.sentences, *context), rests_on=frozen(assumed))
+
+    def _in_findings(self, events: set[str]) -> Iterator[str]:
+        for violation in self.findings.values():
+            if any(step.event in events for step in violation.events):
+                yield f"It is part of the evidence for a violation of {violation.check} at {_place(violation)}."
+                return
+
+    def _forbidden_by(self, events: set[str]) -> Iterator[str]:
+        """Names the weakest model that is not required and has a finding at one of the events."""
+        for name in ladder.in_turn(ladder.RELATED & self.checks.keys())[::-1]:
+            check = self.checks[name]
+            if not check.required and any(violation.culprit in events for violation in check.violations):
+                yield f"This response violates {name}, which is not required of this run."
+                return
+
+    def _other_violations(self) -> Iterator[str]:
+        for violation in list(self.findings.values())[:1]:
+            yield f"The run still violates {violation.check}, as the finding at {_place(violation)} shows."
+
+
+def _phrases(execution: Execution) -> Phrases:
+    return Phrases(execution.derive(history_of), transactional(execution))
+
+
+def _place(violation: Violation) -> str:
+    return (violation.events[-1].source or violation.events[-1].event) if violation.events else "the end"

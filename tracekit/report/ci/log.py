@@ -1,0 +1,79 @@
+"""The text for the terminal or the job's log: each run, then one summary."""
+
+from __future__ import annotations
+
+import re
+
+from tracekit.analysis.blame import causes_first
+from tracekit.analysis.whole import NOT_CHECKED
+from tracekit.base import shell
+from tracekit.base.words import clean, count, wrapped
+from tracekit.report.ci.outcome import CheckedRun, Outcome, Status
+from tracekit.report.finding import Style
+from tracekit.report.terminal import LABEL, render
+
+FEW_RUNS = 3
+"""With more runs than this, a run that holds gets a single line."""
+SUMMARY_CASES = 30
+
+COMMAND = re.compile(r"^(?:[^\S\n]|\x1b\[\d+m)*::(?=[a-z])|##(?:vso|teamcity)?\[", re.MULTILINE | re.IGNORECASE)
+
+
+def defuse(text: str) -> str:
+    """GitHub, Azure and TeamCity obey commands in a job's log. A recorded value must not become one."""
+    return COMMAND.sub(lambda found: f"{found[0][:-1]}\\x{ord(found[0][-1]):x}", text)
+
+
+def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width: int) -> str:
+    """Describes one of `among` runs. Known violations are only named, so that new ones stand out."""
+    if run.status is Status.HOLDS and among > FEW_RUNS and not verbose:
+        return _labelled(run.status, run.name, style)
+    known = run.status is Status.ACCEPTED and not verbose
+    blocks = [f"\n== {run.name}"] if among > 1 else [run.name] if known else []
+    if not known:
+        blocks.append(render(run.result if verbose else run.remaining, style, verbose, width))
+    notes = [
+        ("accepted", f"{name} is violated: {why or 'listed in the baseline'}") for name, why in run.accepted.items()
+    ]
+    notes += [("baseline", f"{name}: the baseline accepts only {entry}") for name, entry in run.exceeded.items()]
+    blocks += ["\n".join(_labelled(label, clean(note), style) for label, note in notes)] if notes else []
+    return "\n\n".join(blocks) + "\n" * (among > FEW_RUNS)
+
+
+def summarize(outcome: Outcome, style: Style, verbose: bool, width: int, report: str | None, seconds: float) -> str:
+    """The end of the log, where people look first: what failed and where, and what to do next.
+
+    seconds: how long the whole command has taken.
+    """
+    several = outcome.statuses.total() > 1
+    cases = [c for c in outcome.findings if c.status is Status.GONE or (several and c.status.exit_code)]
+    cases = [case for case in cases if case.check != NOT_CHECKED]
+    lines = ["", "== Summary", ""] if several else [""]
+    for case in cases[:SUMMARY_CASES]:
+        lines.append(_labelled(case.status, f"{case.place}   {case.check}", style))
+        lines += [" " * LABEL + line for line in wrapped(case.summary, width - LABEL)]
+    if len(cases) > SUMMARY_CASES:
+        lines.append(f"and {count(len(cases) - SUMMARY_CASES, 'more finding')}")
+    lines += ["", ""] if cases else [""]
+    for part in [f"{seconds:.1f} s, exit {outcome.exit_code}", *_next_steps(outcome, verbose, report)]:
+        beside = f"{lines[-1]}    {part}" if lines[-1] else part
+        lines[-1:] = [beside] if len(beside) <= width else [lines[-1], part]
+    return "\n".join([*lines, outcome.tally] if several or outcome.skipped else lines)
+
+
+def _next_steps(outcome: Outcome, verbose: bool, report: str | None) -> list[str]:
+    parts = []
+    required = causes_first(
+        check for run in outcome.runs for check in run.remaining.required if check.check != NOT_CHECKED
+    )
+    wrong = next((c for verdict in ("violated", "unknown") for c in required if c.verdict == verdict), None)
+    if wrong is not None:
+        parts.append(f"explain: {shell.command('explain', wrong.check)}")
+    elif any(run.status is Status.UNKNOWN and NOT_CHECKED not in run.result for run in outcome.runs):
+        parts.append("fields that checks need: tracekit explain mapping")
+    parts.append(f"HTML report: {report or '--report run.html'}")
+    return parts if verbose else [*parts, "details: -v"]
+
+
+def _labelled(label: str, text: str, style: Style) -> str:
+    return style(label.upper(), label) + " " * (LABEL - len(label)) + text

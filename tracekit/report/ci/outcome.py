@@ -1,0 +1,251 @@
+"""What one command found in all its runs, also as the flat list of cases that every host's format is made from.
+
+There is one case per check and run, because one bug can break a rule a thousand times, and hosts show only a few
+annotations.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import field, replace
+from enum import StrEnum
+from functools import cached_property
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from tracekit.analysis.blame import causes_first
+from tracekit.analysis.result import RunResult
+from tracekit.base.immutable import immutable_value
+from tracekit.base.statements import Statement, Why
+from tracekit.base.words import clean, count
+from tracekit.errors import TracekitError
+from tracekit.inputs.paths import relative
+from tracekit.report.finding import sentences
+from tracekit.report.terminal import explain
+from tracekit.results import CheckResult, Verdict
+
+
+class Status(StrEnum):
+    """The status of a case or a run, worst first. ACCEPTED and GONE are violations in the baseline."""
+
+    UNREADABLE = "unreadable"
+    VIOLATED = "violated"
+    UNKNOWN = "unknown"
+    GONE = "gone"
+    ACCEPTED = "accepted"
+    HOLDS = "holds"
+
+    @property
+    def exit_code(self) -> int:
+        """Nonzero if this status fails the command."""
+        return {Status.UNREADABLE: 2, Status.VIOLATED: 1, Status.UNKNOWN: 3}.get(self, 0)
+
+
+def worst(statuses: Iterable[str]) -> Status:
+    """The worst status. With none it is UNKNOWN, because checking nothing is not a pass."""
+    return min(map(Status, statuses), key=list(Status).index, default=Status.UNKNOWN)
+
+
+class Place(NamedTuple):
+    """A file, and a line in it where one is known."""
+
+    file: str
+    line: int | None = None
+
+    def __str__(self) -> str:
+        return clean(f"{self.file}:{self.line}" if self.line else self.file)
+
+    @property
+    def path(self) -> str:
+        """The path relative to the root of the checkout, as hosts expect it, wherever the step runs."""
+        return relative(self.file or ".", os.environ.get("GITHUB_WORKSPACE") or os.environ.get("CI_PROJECT_DIR") or ".")
+
+
+@immutable_value
+class Case:
+    """One required check of one run, or one unreadable file. Its texts have no control characters.
+
+    Attributes
+    ----------
+    place: where the rule was first broken.
+    summary, text: one line; the whole explanation.
+    steps: the events of the first violation.
+    """
+
+    run: str
+    check: str
+    status: Status
+    place: Place
+    summary: str = ""
+    text: str = ""
+    steps: tuple[tuple[Place, str], ...] = ()
+    seconds: float = 0.0
+
+    @property
+    def fingerprint(self) -> str:
+        """Stays the same when the run is recorded again, so that a host does not take an old alert for a new one."""
+        return hashlib.sha256(f"{self.run}\n{self.check}\n{self.status is Status.UNKNOWN}".encode()).hexdigest()
+
+
+@immutable_value
+class CheckedRun:
+    """A run's result, and what the baseline says about its checks, by name.
+
+    Attributes
+    ----------
+    accepted: known violations, with the user's reason.
+    exceeded: checks with more violations than the baseline allows, with what it allows.
+    gone: checks that hold although the baseline lists violations for them.
+    """
+
+    result: RunResult
+    files: tuple[str, ...]
+    accepted: Mapping[str, str] = field(default_factory=dict)
+    exceeded: Mapping[str, str] = field(default_factory=dict)
+    gone: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        """``runs/a.jsonl``, ``runs/n1.log and 2 more files``."""
+        first, *more = sorted(self.files)
+        return clean(os.path.normpath(first)) + (f" and {count(len(more), 'more file')}" if more else "")
+
+    @cached_property
+    def remaining(self) -> RunResult:
+        """The result without accepted violations. What their checks left undecided stays undecided."""
+        checks = (
+            replace(check, violations=(), violations_total=0) if check.check in self.accepted else check
+            for check in self.result.checks
+            if check.reasons or check.check not in self.accepted
+        )
+        return replace(self.result, checks=tuple(checks))
+
+    @property
+    def status(self) -> Status:
+        """The verdict, or ACCEPTED if every violation is known."""
+        fails = any(check.verdict in (Verdict.VIOLATED, Verdict.UNKNOWN) for check in self.remaining.required)
+        return Status.ACCEPTED if self.accepted and not fails else Status(self.remaining.verdict)
+
+    def cases(self) -> list[Case]:
+        """The run's cases. There is always at least one."""
+        remaining = {check.check: check for check in self.remaining.required}
+        checks = [remaining.get(c.check, c) for c in self.result.required if c.verdict is not Verdict.NOT_APPLICABLE]
+        nothing = CheckResult(
+            check="nothing-examined",
+            reasons=(Statement(Why.NOTHING_EXAMINED, "no required check found anything to examine"),),
+            tried=("tracekit explain mapping, which lists the fields that checks need",),
+        )
+        return [self._case(check) for check in causes_first(checks) or [nothing]]
+
+    def _case(self, check: CheckResult) -> Case:
+        case = Case(self.name, clean(check.check), Status(check.verdict), self.locate(None), seconds=check.seconds)
+        if check.check in self.gone:
+            gone = "The violation in the baseline no longer occurs. Remove it with --update-baseline."
+            return replace(case, status=Status.GONE, summary=gone, text=gone)
+        if check.verdict is Verdict.HOLDS:
+            return case
+        case = replace(case, text=explain(check, self.result))
+        if check.verdict is Verdict.UNKNOWN:
+            why = "; ".join(check.reasons) or "nothing could be examined"
+            return replace(case, summary=shorten(clean(f"Unknown: {why}"), 500))
+        events = check.violations[0].events if check.violations else ()
+        summary = sentences(check.violations[0].summary)[0] if check.violations else "The check is violated."
+        steps = tuple((self.locate(e.source), shorten(clean(f"{e.event} {e.text}"), 500)) for e in events)
+        return replace(
+            case,
+            status=Status.ACCEPTED if check.check in self.accepted else Status.VIOLATED,
+            summary=shorten(clean(summary), 500),
+            place=steps[-1][0] if steps else case.place,
+            steps=steps,
+        )
+
+    def locate(self, source: str | None) -> Place:
+        """The file and line of ``n1.log:912``. Only files that were read qualify, as a trace may name any source."""
+        name, _, line = (source or "").rpartition(":")
+        fitting = [file for file in self.files if Path(file).absolute().as_posix().endswith(f"/{name}")]
+        if len(fitting) == 1 and line.isdecimal() and len(line) < 10:
+            return Place(fitting[0], int(line) or None)
+        return Place(self.files[0])
+
+    def to_json(self) -> dict[str, Any]:
+        """``tracekit.result/1``. The baseline changes no verdict in it."""
+        baseline = {"accepted": list(self.accepted), "gone": list(self.gone)}
+        return self.result.to_json() | ({"baseline": baseline} if self.accepted or self.gone else {})
+
+
+@immutable_value
+class Outcome:
+    """All runs, the errors by path, the number of skipped files, and the outputs that could not be written."""
+
+    runs: Sequence[CheckedRun]
+    errors: Mapping[str, TracekitError]
+    skipped: int = 0
+    unwritten: Sequence[TracekitError] = ()
+
+    @property
+    def statuses(self) -> Counter[Status]:
+        """How many runs have each status."""
+        return Counter([run.status for run in self.runs] + [Status.UNREADABLE] * len(self.errors))
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of the worst run, or 2 if an output could not be written."""
+        return 2 if self.unwritten else worst(self.statuses).exit_code
+
+    @property
+    def tally(self) -> str:
+        """``3 runs: 1 violated, 2 hold``."""
+        numbers = self.statuses
+        words = {Status.HOLDS: "hold"} if numbers[Status.HOLDS] > 1 else {}
+        each = ", ".join(f"{numbers[status]:,} {words.get(status, status)}" for status in Status if numbers[status])
+        skipped = f"; {count(self.skipped, 'file')} skipped" if self.skipped else ""
+        return f"{count(numbers.total(), 'run')}: {each}{skipped}"
+
+    @cached_property
+    def cases(self) -> list[Case]:
+        """All cases, run by run. Runs from one file are numbered, because hosts drop cases with the same name."""
+        cases = [
+            Case(clean(path), e.code, Status.UNREADABLE, Place(path), clean(e.summary), clean(str(e), lines=True))
+            for path, e in self.errors.items()
+        ]
+        seen: Counter[str] = Counter()
+        for run in self.runs:
+            seen[run.name] += 1
+            name = run.name if seen[run.name] == 1 else f"{run.name} #{seen[run.name]}"
+            cases += [replace(case, run=name) for case in run.cases()]
+        return cases
+
+    @property
+    def findings(self) -> list[Case]:
+        """Cases to report, worst first, so that a host's limit cuts off the least important."""
+        return [case for status in Status if status is not Status.HOLDS for case in self.cases if case.status is status]
+
+    def to_json(self) -> dict[str, Any]:
+        """``tracekit.result/1`` for a single run, else ``tracekit.results/1``."""
+        if len(self.runs) == 1 and not self.errors:
+            return self.runs[0].to_json()
+        return {
+            "schema": "tracekit.results/1",
+            "verdict": str(Status.UNREADABLE if self.errors else worst(run.result.verdict for run in self.runs)),
+            "runs": [run.to_json() for run in self.runs],
+            "errors": [{"path": path, "code": error.code, "error": str(error)} for path, error in self.errors.items()],
+        }
+
+
+def shorten(text: str, size: int) -> str:
+    """Cuts text to `size` bytes of UTF-8. The middle goes, because an explanation ends with the broken rule."""
+    data, gap = text.encode(), " [...] "
+    half = (size - len(gap)) // 2
+    return text if len(data) <= size else (data[:half] + gap.encode() + data[-half:]).decode(errors="ignore")
+
+
+def within(texts: Iterable[str], size: int) -> Iterator[str]:
+    """The first texts that together have at most `size` bytes of UTF-8."""
+    for text in texts:
+        size -= len(text.encode())
+        if size < 0:
+            return
+        yield text
