@@ -40,6 +40,18 @@ export function widthOf(text, font) {
   return ruler.measureText(visible(text)).width;
 }
 
+/** Shortens a string until it fits a width in pixels. @param {string} text @param {number} width @param {string} font */
+export function fitted(text, width, font) {
+  let fits = 1;
+  let tooLong = Math.ceil(width); // no letter is narrower than a pixel
+  while (tooLong - fits > 1) {
+    const length = Math.floor((fits + tooLong) / 2);
+    if (widthOf(shortened(text, length), font) <= width) fits = length;
+    else tooLong = length;
+  }
+  return shortened(text, fits);
+}
+
 /** @param {HTMLElement | SVGElement} node @param {Record<string, any> | null | undefined} properties @param {any[]} children */
 function fill(node, properties, children) {
   for (const [name, value] of Object.entries(properties || {})) {

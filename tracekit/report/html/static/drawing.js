@@ -244,8 +244,9 @@ export function drawTooltip(s, event) {
   const lane = event >= 0 && s.lane.get(events.process[event]);
   if (!lane) return;
   pen.font = `12px ${colours.sans}`;
-  const lines = s.labels.wrapped(shortened(events.partner.has(event) ? events.operation(event) : events.words(event), 300), Math.min(260, 0.7 * (s.right - s.left)), 4);
-  const [width, height] = [12 + Math.max(...lines.map((line) => pen.measureText(line).width)), 8 + 15 * lines.length];
+  const text = events.partner.has(event) ? events.operation(event) : events.words(event);
+  const lines = s.labels.wrapped(shortened(text, 200), Math.min(260, 0.7 * (s.right - s.left)));
+  const [width, height] = [12 + s.labels.widthOf(lines), 8 + 15 * lines.length];
   const x = Math.max(s.left, Math.min(s.right - width, s.x(event) - width / 2));
   const y = lane.middle - 15 - height >= 0 ? lane.middle - 15 - height : lane.wire + 15;
   pen.fillStyle = colours.ink;

@@ -3,6 +3,13 @@
 
 /** @typedef {{x: number, y: number, width: number, height: number}} Box */
 
+/** Whether two boxes overlap. @param {Box} a @param {Box} b */
+export function overlap(a, b) {
+  return a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height;
+}
+
+const MARGIN = 3; // to the left and right of a label
+
 export class Labels {
   /** @param {CanvasRenderingContext2D} pen @param {Box} bounds */
   constructor(pen, bounds) {
@@ -37,8 +44,7 @@ export class Labels {
   free(box) {
     const { x, y, width, height } = this.bounds;
     if (box.x < x || box.y < y || box.x + box.width > x + width || box.y + box.height > y + height) return false;
-    return !this.taken.some((other) => box.x < other.x + other.width && other.x < box.x + box.width
-      && box.y < other.y + other.height && other.y < box.y + box.height);
+    return !this.taken.some((other) => overlap(box, other));
   }
 
   /**
@@ -56,7 +62,7 @@ export class Labels {
     const { pen } = this;
     Object.assign(pen, { fillStyle: paper, globalAlpha: 0.85 });
     pen.beginPath();
-    pen.roundRect(x - 2, y, Math.max(...lines.map((line) => pen.measureText(line).width)) + 4, size * lines.length, 3);
+    pen.roundRect(x - 2, y, this.widthOf(lines) + 4, size * lines.length, 3);
     pen.fill();
     Object.assign(pen, { fillStyle: ink, globalAlpha: 1 });
     lines.forEach((line, k) => pen.fillText(line, x, y + size * (k + 0.8)));
@@ -64,32 +70,66 @@ export class Labels {
 
   /** Reserves the first free position without writing anything. @param {string[]} lines @param {[number, number][]} places @param {number} size @param {boolean} overLines @returns {[number, number] | null} */
   place(lines, places, size, overLines = true) {
-    const width = Math.max(...lines.map((line) => this.pen.measureText(line).width));
+    const width = this.widthOf(lines);
     for (const [left, top] of places) {
       const x = Math.min(Math.max(left, this.bounds.x), this.bounds.x + this.bounds.width - width);
       const box = { x, y: top, width, height: size * lines.length };
       if (!this.free(box) || (!overLines && this.crossed(box))) continue;
-      this.take({ ...box, x: x - 3, width: width + 6 });
+      this.take({ ...box, x: x - MARGIN, width: width + 2 * MARGIN });
       return [x, top];
     }
     return null;
   }
 
-  /** Wraps a string to a width. If it needs more than `most` lines, the last is truncated. @param {string} text @param {number} width @param {number} most */
-  wrapped(text, width, most) {
-    const whole = this.pen.measureText(text).width;
-    width = whole <= 1.25 * width ? whole : Math.min(1.3 * width, (whole / Math.min(most, Math.ceil(whole / width))) * 1.14); // balance the lines
-    /** @type {string[]} */
-    const lines = [];
-    for (const word of text.split(" ")) {
-      const longer = lines.length ? `${lines[lines.length - 1]} ${word}` : word;
-      if (lines.length && this.pen.measureText(longer).width <= width) lines[lines.length - 1] = longer;
-      else lines.push(word);
+  /**
+   * Reserves the free position that is nearest to a point, anywhere within the bounds.
+   * @param {string[]} lines @param {number} x @param {number} y @param {number} size the line height
+   */
+  placeNearest(lines, x, y, size) {
+    const width = this.widthOf(lines);
+    const height = size * lines.length;
+    // The nearest position is centered on the point or touches an edge. The extra pixel absorbs rounding errors.
+    const lefts = new Set([x - width / 2, ...this.taken.flatMap((box) => [box.x - width - 1, box.x + box.width + 1])]);
+    const tops = new Set([y - height / 2, this.bounds.y, ...this.taken.flatMap((box) => [box.y - height - 1, box.y + box.height + 1])]);
+    const places = [...lefts].flatMap((left) => [...tops].map((top) => /** @type {[number, number]} */ ([left, top])));
+    const distance = (/** @type {number[]} */ [left, top]) => Math.hypot(left + width / 2 - x, top + height / 2 - y);
+    return this.place(lines, places.sort((a, b) => distance(a) - distance(b)), size);
+  }
+
+  /** The width of the longest line in the pen's font. @param {string[]} lines */
+  widthOf(lines) {
+    return Math.max(...lines.map((line) => this.pen.measureText(line).width));
+  }
+
+  /**
+   * Wraps a string into lines of similar length, without dropping any of it. A line may be a quarter wider than `width`
+   * to avoid a break, or as wide as the bounds if it is a single word.
+   * @param {string} text @param {number} width
+   */
+  wrapped(text, width) {
+    const whole = this.widthOf([text]);
+    const widest = Math.min(1.25 * width, this.bounds.width);
+    if (whole <= widest) return [text];
+    const balanced = whole / Math.ceil(whole / width);
+    const limit = Math.min(1.14 * balanced, widest); // words rarely end exactly at the balanced width
+    const words = text.split(" ").flatMap((word) => this.#split(word));
+    return this.#fill(words, " ", limit);
+  }
+
+  /** Splits a word that is wider than the bounds. @param {string} word */
+  #split(word) {
+    const limit = this.bounds.width - 2 * MARGIN;
+    return this.widthOf([word]) <= limit ? [word] : this.#fill([...word], "", limit);
+  }
+
+  /** Puts as many pieces on each line as fit. @param {string[]} pieces @param {string} separator @param {number} limit */
+  #fill([first, ...pieces], separator, limit) {
+    const lines = [first];
+    for (const piece of pieces) {
+      const longer = lines[lines.length - 1] + separator + piece;
+      if (this.widthOf([longer]) <= limit) lines[lines.length - 1] = longer;
+      else lines.push(piece);
     }
-    const kept = lines.slice(0, most);
-    const last = kept.length - 1;
-    if (lines.length > most) kept[last] += " …";
-    while (this.pen.measureText(kept[last]).width > width * 1.3 && kept[last].length > 2) kept[last] = `${kept[last].slice(0, -2)}…`;
-    return kept;
+    return lines;
   }
 }

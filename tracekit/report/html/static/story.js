@@ -1,12 +1,16 @@
 // @ts-check
 // Draws the steps of a story in the lanes: their numbers, their labels, and the messages between them.
 
-import { shortened, visible } from "./dom.js";
+import { fitted, shortened } from "./dom.js";
 import { FAULT } from "./events.js";
 
 /** @typedef {import("./drawing.js").Scene} Scene @typedef {import("./drawing.js").Step} Step */
 
 const LINE = 14;
+const MAX_LETTERS = 160; // the list beside the lanes has the rest
+const LABEL_WIDTHS = [180, 110];
+/** How far from its number a label is tried, and whether it may cover an arrow of the story. Best first. @type {[number, boolean][]} */
+const ATTEMPTS = [[0, false], [18, false], [0, true], [36, false], [18, true], [36, true], [60, true], [90, true], [130, true]];
 
 /** The send and receive of each message that links two steps or that a step receives. @param {Pick<Scene, "story" | "events">} s @returns {number[][]} */
 export function storyMessages({ story, events: { arrival, sent } }) {
@@ -91,15 +95,8 @@ export function placeSteps(s, labelled) {
     .filter(({ x, y, step }) => x >= s.left - 8 && x <= s.right + 8 && y >= 0 && !labelled.has(step.event));
   const placed = steps.sort((a, b) => Number(b.step.wrong) - Number(a.step.wrong)).flatMap(({ x, y, step }) => {
     pen.font = fontOf(s, step);
-    const shapes = [180, 110].map((width) => labels.wrapped(visible(step.label), Math.min(width, 0.7 * (s.right - s.left)), 4));
-    for (const [distance, overArrows] of /** @type {const} */ ([[0, false], [18, false], [0, true], [36, false], [18, true], [36, true], [60, true], [90, true], [130, true]])) {
-      for (const lines of shapes) {
-        const width = Math.max(...lines.map((line) => pen.measureText(line).width));
-        const place = labels.place(lines, placesAround(x, y, width, LINE * lines.length, distance), LINE, overArrows);
-        if (place) return [{ x, y, step, lines, width, place }];
-      }
-    }
-    return [];
+    const label = placeLabel(s, shortened(step.label, MAX_LETTERS), x, y);
+    return label ? [{ x, y, step, width: labels.widthOf(label.lines), ...label }] : [];
   });
   return () => {
     for (const { x, y, step, lines, width, place: [left, top] } of placed) { // a stem ties a distant label to its number
@@ -116,6 +113,31 @@ export function placeSteps(s, labelled) {
       labels.backed(lines, place, LINE, colourOf(s, step), colours.panel);
     }
   };
+}
+
+/**
+ * Reserves room for a step's label, in the pen's font. The label is truncated only if the lanes have no room for all of it.
+ * @param {Scene} s @param {string} text @param {number} x @param {number} y
+ */
+function placeLabel(s, text, x, y) {
+  const { labels, pen } = s;
+  const room = s.right - s.left;
+  const widths = LABEL_WIDTHS.map((width) => Math.min(width, 0.7 * room));
+  const shapes = widths.map((width) => labels.wrapped(text, width));
+  for (const [distance, overArrows] of ATTEMPTS) {
+    for (const lines of shapes) {
+      const places = placesAround(x, y, labels.widthOf(lines), LINE * lines.length, distance);
+      const place = labels.place(lines, places, LINE, overArrows);
+      if (place) return { lines, place };
+    }
+  }
+  const flat = labels.wrapped(text, room);
+  const truncated = widths.map((width) => [fitted(text, width, pen.font)]);
+  for (const lines of [...shapes, flat, ...truncated]) {
+    const place = labels.placeNearest(lines, x, y, LINE);
+    if (place) return { lines, place };
+  }
+  return null;
 }
 
 /** @param {Scene} s @param {Step} step */
