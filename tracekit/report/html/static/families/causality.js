@@ -3,10 +3,15 @@
 
 import { badgeAt } from "../badge.js";
 import { el, shortened, svg, widthOf } from "../dom.js";
+import { overlap } from "../labels.js";
 
 /** @typedef {{from: string, to: string, reason: string, code: string, facts: Record<string, any>}} Tie @typedef {{x: number, y: number, half: number, tall?: number}} Box */
 
 const [ROW, HALF, TOP] = [100, 13, 48];
+const [LINE, ASCENT] = [14, 11];
+const BADGE = 9; // the radius of a step's number
+const GAP = 12; // between labels, so that two do not read as one
+const SHIFTS = [0, -0.1, 0.1, -0.2, 0.2, -0.3, -0.4, -0.5]; // of a label along its arrow, as shares of the arrow's length
 const LABELS = new Map([["program-order", "then"], ["reads-from", "is read by"]]); // by `Link` code
 
 /** @param {{operations: {event: string, text: string}[], ties: Tie[]}} moment @param {import("../badge.js").Story & {width: number, theme: any, choose: (event: string) => void}} data */
@@ -24,6 +29,8 @@ export function draw({ operations, ties }, data) {
   const boxes = Object.fromEntries(rows.flatMap((row, r) => row.map((event, c) => [event, { x: left + half + column * (c + (columns - row.length) / 2), y: TOP + r * ROW, half }])));
   const cyclic = ties.filter((tie) => reaches(ties, tie.to, tie.from));
   const [wide, high] = [left + column * (columns - 1) + 2 * half + 4, 2 * TOP + ROW * (rows.length - 1)];
+  const badges = Object.values(boxes).map(({ x, y }) => ({ x: x - half, y: y - HALF + 2, half: BADGE, tall: BADGE }));
+  const arrow = arrowsAmong([...Object.values(boxes), ...badges], wide, theme);
   const scale = Math.max(0.62, Math.min(1, width / wide));
   return el("figure", { class: "leading", "data-tab": "Order of operations" },
     el("figcaption", {}, "What must happen before what", el("span", {}, "Each arrow points from an operation to one that must follow it.", cyclic.length > 0 && " The bold arrows form a cycle, so no order can satisfy them all.")),
@@ -81,14 +88,33 @@ function rim(box, x, y) {
   return [box.x + share * (x - box.x), box.y + share * (y - box.y)];
 }
 
-/** @param {Box} from @param {Box} to @param {number} bend to its left @param {string} text @param {boolean} cyclic */
-export function arrow(from, to, bend, text, cyclic) {
-  if (from.x === to.x && from.y === to.y) return null;
-  const [x, y] = control(from, to, bend);
-  const [[x1, y1], [x2, y2]] = [rim(from, x, y), rim(to, x, y)];
-  const t = from.y === to.y ? 0.5 : bend ? 0.5 : 0.75; // arrows between rows cross at their midpoints
-  const side = Math.sign(bend * (to.y - from.y));
-  return svg("g", { class: cyclic ? "tie cyclic" : "tie" }, svg("path", { d: `M${x1} ${y1}Q${x} ${y} ${x2} ${y2}` }),
-    svg("polygon", { points: "1,0 -9,4.5 -9,-4.5", transform: `translate(${x2} ${y2}) rotate(${(Math.atan2(y2 - y, x2 - x) * 180) / Math.PI})` }),
-    svg("text", { x: along(t, x1, x, x2) + 5 * side, y: along(t, y1, y, y2) + (from.y === to.y ? -5 : 4), "text-anchor": ["end", "middle", "start"][side + 1] }, text));
+/**
+ * Returns a function that draws a labeled arrow. Each label slides along its arrow until it is clear of the boxes and the earlier labels.
+ * @param {Box[]} boxes @param {number} wide the width of the picture @param {any} theme
+ */
+export function arrowsAmong(boxes, wide, theme) {
+  const taken = boxes.map(({ x, y, half, tall = HALF }) => ({ x: x - half, y: y - tall, width: 2 * half, height: 2 * tall }));
+  /** @param {Box} from @param {Box} to @param {number} bend to its left @param {string} text @param {boolean} cyclic */
+  return (from, to, bend, text, cyclic) => {
+    if (from.x === to.x && from.y === to.y) return null;
+    const [x, y] = control(from, to, bend);
+    const [[x1, y1], [x2, y2]] = [rim(from, x, y), rim(to, x, y)];
+    const level = from.y === to.y;
+    const usual = level || bend ? 0.5 : 0.75; // arrows between rows cross at their midpoints
+    const side = Math.sign(bend * (to.y - from.y));
+    const width = widthOf(text, `${cyclic ? 600 : 400} 12px ${theme.sans}`);
+    const places = SHIFTS.map((shift) => {
+      const center = along(usual + shift, x1, x, x2) + side * (5 + width / 2);
+      const left = Math.max(0, Math.min(wide - width, center - width / 2));
+      const baseline = along(usual + shift, y1, y, y2) + (level ? -5 : 4);
+      return { x: left, y: baseline - ASCENT, width, height: LINE };
+    });
+    if (level && !bend) places.push({ ...places[0], y: from.y - (from.tall ?? HALF) - BADGE - LINE }); // above the boxes
+    const collisions = places.map((place) => taken.filter((other) => overlap(place, other)).length);
+    const label = places[collisions.indexOf(Math.min(...collisions))];
+    taken.push({ ...label, x: label.x - GAP, width: width + 2 * GAP });
+    return svg("g", { class: cyclic ? "tie cyclic" : "tie" }, svg("path", { d: `M${x1} ${y1}Q${x} ${y} ${x2} ${y2}` }),
+      svg("polygon", { points: "1,0 -9,4.5 -9,-4.5", transform: `translate(${x2} ${y2}) rotate(${(Math.atan2(y2 - y, x2 - x) * 180) / Math.PI})` }),
+      svg("text", { x: label.x, y: label.y + ASCENT }, text));
+  };
 }

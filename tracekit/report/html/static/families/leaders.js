@@ -11,6 +11,7 @@ import { el, number, plural, shortened, svg, timeText, traced, widthOf } from ".
  */
 
 const [ROW, BAR, TOP, MAX_ROWS, MAX_GROUPS, LISTED] = [32, 22, 22, 12, 3, 6];
+const PADDING = 4;
 const ENDINGS = new Map([["crashed", "until it crashed"], ["stepped down", "until it stepped down"], ["still leading", "until the end of the recording"]]);
 
 /** @param {Moment} moment @param {{width: number, theme: any, reveal: (event: string) => void}} data */
@@ -29,18 +30,15 @@ export function draw(moment, { width, theme, reveal }) {
     const y = TOP + ROW * k + ROW / 2;
     const sorted = bars.toSorted((a, b) => a.start - b.start);
     const dense = bars.length > (right - left) / 10; // widening each bar would exaggerate their total
-    let free = left;
+    let free = left; // where the previous label ends
     return svg("g", { class: dense && "dense" }, svg("line", { x1: left, x2: right, y1: y, y2: y }), svg("text", { class: "row", x: 0, y: y + 4 }, shortened(name, letters)),
       sorted.map((bar, at) => {
         const [from, to] = [x(bar.start), Math.max(x(bar.start) + (dense ? 0.2 : 3), x(bar.end))];
         const next = at + 1 < sorted.length ? x(sorted[at + 1].start) : right;
-        const fitting = (/** @type {number} */ room) => bar.labels.find((text) => widthOf(text, `12px ${theme.sans}`) + 8 < room);
-        const [inside, beside] = [fitting(Math.min(to, next) - from), fitting(next - to)];
-        const [label, place] = inside && inside.length >= (beside ?? "").length ? [inside, from + 4] : [beside, to + 4];
-        const shown = !dense && label && place >= free;
-        if (shown) free = place + widthOf(label, `12px ${theme.sans}`);
+        const label = !dense && placeLabel(bar.labels, { from, to, free, next }, `12px ${theme.sans}`);
+        if (label) free = label.end;
         return svg("g", { class: `period ${bar.kind}`, style: `--phase: ${theme.phase(bar.term ?? 1)}`, onclick: () => reveal(bar.from) }, svg("title", {}, bar.text),
-          svg("rect", { x: from, y: y - BAR / 2, width: to - from, height: BAR, rx: 3 }), shown && svg("text", { x: place, y: y + 4 }, label));
+          svg("rect", { x: from, y: y - BAR / 2, width: to - from, height: BAR, rx: 3 }), label && svg("text", { class: label.across && "across", x: label.x, y: y + 4 }, label.text));
       }));
   };
   const changes = all.flatMap(({ bars }) => bars).filter(({ kind }) => kind !== "fault").sort((a, b) => a.start - b.start || a.end - b.end);
@@ -55,6 +53,24 @@ export function draw(moment, { width, theme, reveal }) {
         svg("text", { x: x(tick), y: 12, "text-anchor": "middle" }, timeText(tick, unit, ticks[1] - ticks[0], last)))), rows.map(row)),
     lines(changes.slice(0, LISTED)),
     changes.length > LISTED && el("details", {}, el("summary", {}, `${number(changes.length - LISTED)} more`), lines(changes.slice(LISTED))));
+}
+
+/**
+ * Chooses a bar's label and its position: inside the bar or after it, or else across the bar's end.
+ * @param {string[]} labels best first @param {{from: number, to: number, free: number, next: number}} bar next: where the next bar starts @param {string} font
+ */
+function placeLabel(labels, { from, to, free, next }, font) {
+  const inside = [from, Math.min(to, next)];
+  const after = [to, next];
+  const across = [from, next];
+  for (const spans of [[inside, after], [across]]) {
+    for (const text of labels) {
+      const width = widthOf(text, font);
+      const span = spans.find(([start, end]) => start + PADDING >= free && width + 2 * PADDING < end - start);
+      if (span) return { text, x: span[0] + PADDING, end: span[0] + PADDING + width, across: span === across };
+    }
+  }
+  return null;
 }
 
 /** The rows: for each group its leaders, the periods without one and the failed elections, and then each sort of fault. @param {Moment} moment */

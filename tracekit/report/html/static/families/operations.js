@@ -41,7 +41,7 @@ export function draw(given, data) {
       const text = shortened(state.value, 24);
       return svg("g", { class: "state", style: `--phase: ${theme.phase(k + 1)}` }, svg("title", {}, state.value),
         svg("rect", { x: from, y: 4, width: Math.max(1, to - from - 2), height: 24, rx: 4 }),
-        widthOf(text, font) + 6 < to - from && svg("text", { x: (from + to) / 2, y: 20, "text-anchor": "middle" }, text));
+        widthOf(text, `600 ${font}`) + 6 < to - from && svg("text", { x: (from + to) / 2, y: 20, "text-anchor": "middle" }, text));
     }),
     rows.map(({ client, y }) => svg("g", {}, svg("line", { x1: left, x2: width, y1: y, y2: y }), svg("text", { class: "name", x: 4, y: y + 4 }, shortened(client, 18)))),
     rows.map(({ bars, y }) => bars.filter(({ operation }) => operation.wrong).map(({ from, to }) =>

@@ -1,8 +1,8 @@
 // @ts-check
 // Transactions with their steps and their dependency cycle. The cycle runs clockwise, below the transactions that it relies on.
 
-import { el, shortened, svg, traced, widthOf } from "../dom.js";
-import { arrow } from "./causality.js";
+import { el, fitted, shortened, svg, traced, widthOf } from "../dom.js";
+import { arrowsAmong } from "./causality.js";
 
 /**
  * @typedef {{event: string, name: string, steps: [string, boolean][]}} Transaction each step with whether it matters
@@ -21,6 +21,7 @@ export function draw({ transactions, edges }, { width, theme, choose }) {
   const boxes = Object.fromEntries(rows.flatMap((row, r) => row.flatMap((event, column) => event === undefined ? [] : [[event,
     { x: 2 + half + (2 * half + ACROSS) * column, y: 16 + tall + r * (2 * tall + DOWN), half, tall, row: r, column }]])));
   const [wide, high] = [4 * half + ACROSS + 4, rows.length * (2 * tall + DOWN) - DOWN + 28];
+  const arrow = arrowsAmong(Object.values(boxes), wide, theme);
   const scale = Math.max(0.62, Math.min(1, width / wide));
   return el("figure", { class: "leading", "data-tab": "Transactions" },
     el("figcaption", {}, edges.length ? "Which transaction must come before which" : "The transactions",
@@ -37,7 +38,7 @@ export function draw({ transactions, edges }, { width, theme, choose }) {
       transactions.map(({ event, name }, k) => svg("g",
         { class: `operation${k === transactions.length - 1 ? " wrong" : ""}`, transform: `translate(${boxes[event].x - half} ${boxes[event].y - tall})`, onclick: () => choose(event) },
         svg("rect", { width: 2 * half, height: 2 * tall, rx: 5 }),
-        svg("text", { class: "name", x: 10, y: LINE + 2 }, shortened(`${name} · ${event}`, Math.floor(half / 4))),
+        svg("text", { class: "name", x: 10, y: LINE + 2 }, fitted(`${name} · ${event}`, 2 * half - 20, `600 12px ${theme.mono}`)),
         lines[k].map(([text, matters], line) => svg("text", { class: matters ? "matters" : "", x: 10, y: LINE * (line + 2) + 2 }, text))))),
     el("ol", { class: "argument" }, edges.map(({ text }) => el("li", {}, traced(text)))));
 }

@@ -2,7 +2,7 @@
 // A request's critical path: when each span was on the path, and when it worked itself.
 
 import { d3 } from "../vendor/d3.js";
-import { el, plural, shortened, svg, timeText, traced } from "../dom.js";
+import { el, fitted, plural, svg, timeText, traced } from "../dom.js";
 import { legend } from "../legend.js";
 
 /**
@@ -12,19 +12,20 @@ import { legend } from "../legend.js";
 
 const [ROW, BAR, TOP, COLUMN] = [30, 16, 22, 66];
 
-/** @param {Moment} moment @param {{width: number, choose: (event: string) => void}} data */
-export function draw({ title, took, spans, others }, { width, choose }) {
+/** @param {Moment} moment @param {{width: number, theme: any, choose: (event: string) => void}} data */
+export function draw({ title, took, spans, others }, { width, theme, choose }) {
   const [left, right] = [Math.min(280, width * 0.36), width - 2 * COLUMN - 8];
   const x = (/** @type {number} */ time) => left + ((right - left) * time) / Math.max(took, 1);
   const most = spans.reduce((a, b) => (b.own > a.own ? b : a));
   const duration = (/** @type {number} */ ns) => timeText(Number(ns.toPrecision(3)), "ns");
   const row = (/** @type {Span} */ span, /** @type {number} */ k) => {
     const [indent, middle] = [4 + 12 * Math.min(span.depth, 8), TOP + ROW * k + ROW / 2];
+    const font = `${span.failed || span === most ? 700 : 400} 12px ${theme.sans}`;
     const box = (/** @type {number} */ start, /** @type {number} */ end, /** @type {string} */ name) =>
       svg("rect", { class: name, x: x(start), y: middle - BAR / 2, width: Math.max(name ? 0.5 : 2, x(end) - x(start)), height: BAR, rx: name ? 0 : 2 });
     return svg("g", { class: `operation${span.failed ? " wrong" : ""}${span === most ? " most" : ""}`, onclick: () => choose(span.event) },
       svg("title", {}, span.name),
-      svg("text", { x: indent, y: middle + 4 }, shortened(span.name, Math.max(4, Math.floor((left - indent) / 7)))),
+      svg("text", { x: indent, y: middle + 4 }, fitted(span.name, left - indent - 4, font)),
       box(span.start, span.end, ""), span.working.map(([start, end]) => box(start, end, "own")),
       [span.end - span.start, span.own].map((ns, column) => svg("text", { x: width - 4 - COLUMN * (1 - column), y: middle + 4, "text-anchor": "end" }, ns ? duration(ns) : "–")));
   };
