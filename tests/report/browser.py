@@ -2,21 +2,38 @@
 
 from __future__ import annotations
 
-import json
+import os
 import re
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 from xml.etree import ElementTree
 
 import pytest
 
+from tests.report.fonts import write_font_configuration
+
 NAMES = ("chromium", "chromium-browser", "google-chrome", "google-chrome-stable")
 PATIENCE_MS = 120_000
 """Tests wait for conditions. Only one that fails waits this long."""
 STOP_TIMERS = "() => { for (let id = setTimeout(() => {}); id; id--) clearTimeout(id); }"
+DRAWN = f"""(article) => new Promise((resolve, reject) => {{
+  const root = document.documentElement;
+  const timer = setTimeout(() => reject(new Error(`${{article || "the page"}} was not drawn`)), {PATIENCE_MS});
+  const check = () => {{
+    if (root.dataset.read === undefined || (article && root.dataset.read !== article)) return;
+    observer.disconnect();
+    clearTimeout(timer);
+    resolve();
+  }};
+  const observer = new MutationObserver(check);
+  observer.observe(root, {{ attributeFilter: ["data-read"] }});
+  check();
+}})"""
+"""Resolves as soon as an article has its picture. Playwright's own waits poll, with pauses of up to 500 ms."""
 
 
 class Tab:
@@ -54,8 +71,7 @@ class Tab:
 
     def drawn(self, article: str = "") -> None:
         """Waits until an article has its picture."""
-        which = f"={json.dumps(article, ensure_ascii=False)}" if article else ""
-        self.page.wait_for_selector(f"html[data-read{which}]", state="attached")
+        self.page.evaluate(DRAWN, article)
 
     def says(self, selector: str, text: str | re.Pattern[str]) -> None:
         """Waits until an element has a text."""
@@ -93,14 +109,16 @@ class Tab:
 
 @contextmanager
 def chromium() -> Iterator[Any]:
-    """A headless Chromium; skips the test where there is none."""
+    """A headless Chromium that has only DejaVu fonts; skips the test if either is missing."""
     playwright = pytest.importorskip("playwright.sync_api", reason="playwright is not installed")
     path = next(filter(None, map(shutil.which, NAMES)), None)
     if path is None:
         pytest.skip(f"no browser is installed: none of {', '.join(NAMES)} is on the path")
-    with playwright.sync_playwright() as driver:
+    with TemporaryDirectory() as folder, playwright.sync_playwright() as driver:
         browser = driver.chromium.launch(
-            executable_path=path, args=["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"]
+            executable_path=path,
+            args=["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"],
+            env={**os.environ, "FONTCONFIG_FILE": str(write_font_configuration(Path(folder)))},
         )
         yield browser
         browser.close()

@@ -67,7 +67,7 @@ def answers(shared_tab: Tab) -> list[tuple[Execution, Columns, Any]]:
 
 def computed(tab: Tab, function: str, argument: Any) -> Any:
     """What a function returns that has the page's modules. As text: playwright is slow with many small values."""
-    modules = bundle("cut", "search", "axis", "layout", "story")
+    modules = bundle("cut", "search", "axis", "layout", "story", "labels")
     script = f"async (text) => {{ {modules}\nreturn JSON.stringify(await ({function})(JSON.parse(text))); }}"
     return json.loads(tab.page.evaluate(script, json.dumps(argument)))
 
@@ -198,3 +198,35 @@ def test_a_message_that_a_step_receives_carries_the_story(tab: Tab) -> None:
         s.message("a", "b", "ping", identity)
     bold = "modules.story.storyMessages({ events, story: [{ event: 1, message: [0, 1] }, { event: 5 }] })"
     assert of_events(tab, Columns(Execution(s.builder.build())), bold) == [[0, 1], [4, 5]]
+
+
+PLACE_STEP = """({ label, taken }) => {
+  const pen = document.createElement("canvas").getContext("2d");
+  const labels = new modules.labels.Labels(pen, { x: 0, y: 0, width: 300, height: 600 });
+  labels.take({ x: 0, y: 0, width: 300, height: taken });
+  const painted = [];
+  pen.fillText = (text, x) => painted.push([text, x + pen.measureText(text).width]);
+  modules.story.placeSteps({
+    pen, labels, left: 0, right: 300, x: () => 150, story: [{ event: 0, label }], colours: { sans: "sans-serif" },
+    lane: new Map([[0, { wire: 20 }]]), events: { process: [0], kind: [0], partner: new Map() },
+  }, new Set())();
+  return painted;
+}"""
+"""Labels a step at the top of 300 by 600 pixels, whose upper part is taken. Returns each line and its right edge."""
+LONG_LABEL = "receives a vote request from n1, votes no on t7, because: k2 is locked by t7, message 4"
+
+
+@pytest.mark.parametrize(
+    ("label", "taken"), [(LONG_LABEL, 500), (LONG_LABEL, 550), ("f" * 150, 30)], ids=["far", "flat", "one word"]
+)
+def test_a_step_has_its_whole_label_if_there_is_room_anywhere(tab: Tab, label: str, taken: int) -> None:
+    lines, right_edges = zip(*computed(tab, PLACE_STEP, {"label": label, "taken": taken}), strict=True)
+    assert "".join(lines).replace(" ", "") == label.replace(" ", "")
+    assert max(right_edges) <= 300
+
+
+def test_a_label_without_room_is_truncated_and_not_dropped(tab: Tab) -> None:
+    ((line, _),) = computed(tab, PLACE_STEP, {"label": LONG_LABEL, "taken": 580})
+    assert line.endswith("…")
+    assert LONG_LABEL.startswith(line[:-1])
+    assert len(line) > 15
