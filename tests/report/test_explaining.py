@@ -6,6 +6,7 @@ import json
 import shlex
 from collections.abc import Callable
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -35,12 +36,17 @@ LOGS = {
 }
 
 
+@cache
+def analyze_sample(name: str) -> Result:
+    return tracekit.analyze(SAMPLES / f"{name}.parquet")
+
+
 @pytest.fixture
 def show(tab: Tab, tmp_path: Path) -> Opener:
     """Opens the report of a result or of a sample."""
 
     def show_(run: Result | str, place: str = "", **window: Any) -> Result:
-        result = tracekit.analyze(SAMPLES / f"{run}.parquet") if isinstance(run, str) else run
+        result = analyze_sample(run) if isinstance(run, str) else run
         SCHEMA.validate({"window": 0, "runs": [Report(result, result.require_execution()).data()]})
         result.write_html(tmp_path / "page.html")
         tab.open(tmp_path / "page.html", place, **window)
@@ -170,7 +176,7 @@ def test_leaders_are_reachable_beside_a_violation(tab: Tab, show: Opener) -> Non
 
 
 def test_the_picture_of_leaders_ends_where_their_list_does() -> None:
-    result = tracekit.analyze(SAMPLES / "multi-paxos-ignore-reports.parquet")
+    result = analyze_sample("multi-paxos-ignore-reports")
     facts = result["timing.leaders"].facts
     picture = leaders_picture({**facts, "leaders": facts["leaders"][:2]}, result.require_execution())
     assert picture["until"] == picture["leaders"][1]["start"] < picture["last"]

@@ -27,10 +27,11 @@ def test_lines_fit_the_terminal(name: str) -> None:
         assert max(map(len, lines)) <= width
 
 
-@pytest.mark.parametrize("width", [0, 1, 20, 59, 5000])
-def test_no_width_is_too_odd(width: int) -> None:
+def test_no_width_is_too_odd() -> None:
     execution = Execution(read_parquet(SAMPLES / "raft-figure8.parquet"))
-    assert render(analyze(execution, check=("raft",)), verbose=True, width=width) and overview(execution, width)
+    result = analyze(execution, check=("raft",))
+    for width in (0, 1, 20, 59, 5000):
+        assert render(result, verbose=True, width=width) and overview(execution, width), width
 
 
 def test_of_many_violations_the_cause_is_told_and_the_others_are_named() -> None:
