@@ -18,10 +18,10 @@ import pyarrow.compute as pc
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import order_by
-from tracekit.base.words import count
 from tracekit.errors import ErrorKind, TracekitError, nearest
 from tracekit.formats.accounting import USED, Ledger
 from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.tallies import CARRIED, Tally
 from tracekit.formats.text import (
     Rejects,
     coded,
@@ -254,6 +254,7 @@ class _Reader:
         self.table, self.rejects, self.guesses = table, rejects, guesses
         self.excerpt = guesses.excerpt if guesses else Excerpt()
         self.assumed: list[str] = []
+        self.carried_sources: Counter[str] = Counter()
         self.resolutions: dict[str, int] = {}  # the precision of each column of times, in ns
         self.zones: set[int | None] = set()
         self.presence: dict[str, Presence] = {}
@@ -409,8 +410,10 @@ class _Reader:
             self.excerpt.needs.append((lines, origins))
             given = np.flatnonzero(values.present & (lines < self.excerpt.own.stop))[::-1]
             self.excerpt.keep += lines[given[np.unique(of[given], return_index=True)[1]]].tolist()
+        tally = Tally(CARRIED, source.target, self.carried_sources[source.target])
+        self.carried_sources[source.target] += 1
         if number:
-            self.assumed.append(f"{source.target} is carried over from an earlier line in {count(number, 'row')}")
+            self.assumed.append(tally.statement(number))
         return Values(filled, values.distinct)
 
 

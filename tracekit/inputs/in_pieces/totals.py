@@ -8,8 +8,8 @@ from dataclasses import asdict, replace
 from typing import Any
 
 from tracekit.base.statements import Assumed, Statement, facts_of
-from tracekit.base.words import count
 from tracekit.formats.accounting import MAX_SHAPES
+from tracekit.formats.tallies import CARRIED, Tally, tally_of
 from tracekit.trace.accounts import UNMATCHED, Account, Shape
 from tracekit.trace.guesses import ANY_FIELD, Alternative, Guess
 from tracekit.trace.run import SAMPLED
@@ -19,8 +19,8 @@ SO_FAR = "so_far"
 """The fact of a guess that later lines may settle, so that it is not handed on."""
 LIKE_LATER_EVENTS = "the line looks like events that come later in the log"
 MAX_ACCOUNTS, MAX_GUESSES = 100, 200
-COUNT = re.compile(r"\b(\d[\d,]*) (line|row)s?\b")
-"""Matches what a reader's note counts."""
+OLD_CARRIED_KEY = " is carried over from an earlier line in \0row\0"
+"""What follows the field's name in a count that version 0.1.0 has saved. It is a stored format: do not reword it."""
 
 
 class Totals:
@@ -29,7 +29,7 @@ class Totals:
     Attributes
     ----------
     guesses: those of the readers. A guess about one piece is a guess about the log.
-    counts: for each note that counts lines, its sentence without the number, and the sum.
+    tallies: the number of rows for each thing that the reader counts.
     unmatched: the notes about values in a mapping that no piece has had, or None before the first piece.
     harmless: the shapes whose lines do not count as unreadable.
     """
@@ -39,7 +39,7 @@ class Totals:
         self.set_aside = SetAsides(dict(skipped["counts"]), tuple(SetAside(**entry) for entry in skipped["first"]))
         self.accounts = [_account_from(entry) for entry in state.get("accounts", ())]
         self.guesses = {_subject(guess): guess for guess in map(_guess_from, state.get("guesses", ()))}
-        self.counts: dict[str, int] = dict(state.get("counts", {}))
+        self.tallies = _tallies_from(state)
         notes = state.get("unmatched")
         self.unmatched: list[str] | None = None if notes is None else list(map(statement_from, notes))
         self.harmless: set[str] = set(state.get("harmless", ()))
@@ -51,7 +51,7 @@ class Totals:
             "set_aside": {"counts": dict(self.set_aside.counts), "first": list(map(asdict, self.set_aside.first))},
             "accounts": list(map(asdict, self.accounts)),
             "guesses": list(map(statement_to_json, self.guesses.values())),
-            "counts": self.counts,
+            "tallies": [[*tally, rows] for tally, rows in self.tallies.items()],
             "unmatched": None if self.unmatched is None else list(map(statement_to_json, self.unmatched)),
             "harmless": sorted(self.harmless),
             "sampled": self.sampled,
@@ -107,21 +107,21 @@ class Totals:
 
     def _inferred(self, piece: Trace) -> tuple[str, ...]:
         """Returns the guesses of all pieces, with the other statements of the latest. Its reader saw the context."""
-        current: dict[str, str] = {}
+        current: dict[str | Tally, str] = {}
         for statement in piece.inferred:
             if isinstance(statement, Guess) and statement.code is Assumed.READER and SO_FAR not in statement.facts:
                 current[self._add_guess(statement.frozen())] = ""
-            elif type(statement) is str and (match := COUNT.search(statement)):
-                sentence = f"{statement[: match.start()]}\0{match[2]}\0{statement[match.end() :]}"
-                self.counts[sentence] = self.counts.get(sentence, 0) + int(match[1].replace(",", ""))
-                current[sentence] = ""
+            elif counted := tally_of(statement):
+                tally, rows = counted
+                self.tallies[tally] = self.tallies.get(tally, 0) + rows
+                current[tally] = ""
             else:
                 current[statement] = statement.frozen() if isinstance(statement, Guess) else statement
         subjects = [facts_of(note)[UNMATCHED] for note in self.unmatched or ()]
         stand = {key: g for key, g in self.guesses.items() if g.facts.get(UNMATCHED) in (None, *subjects)}
         self.guesses = stand
-        counted = {sentence: _with_count(sentence, number) for sentence, number in self.counts.items()}
-        return tuple(filter(None, (current | stand | counted).values()))
+        sums = {tally: tally.statement(rows) for tally, rows in self.tallies.items()}
+        return tuple(filter(None, (current | stand | sums).values()))
 
     def _add_guess(self, guess: Guess) -> str:
         """Adds a guess or its new alternatives, and returns its key."""
@@ -143,9 +143,12 @@ def _subject(guess: Guess) -> str:
     return guess.declare if "period_ns" in guess.facts else f"{guess.chosen}\0{guess.declare}"
 
 
-def _with_count(sentence: str, number: int) -> str:
-    before, unit, after = sentence.split("\0")
-    return f"{before}{count(number, unit)}{after}"
+def _tallies_from(state: Mapping[str, Any]) -> dict[Tally, int]:
+    tallies = {Tally(code, field, source): rows for code, field, source, rows in state.get("tallies", ())}
+    for key, rows in state.get("counts", {}).items():
+        if key.endswith(OLD_CARRIED_KEY):
+            tallies[Tally(CARRIED, key.removesuffix(OLD_CARRIED_KEY))] = rows
+    return tallies
 
 
 def _form(shape: Shape) -> str:
