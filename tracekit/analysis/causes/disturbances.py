@@ -2,25 +2,42 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from functools import cached_property
-from typing import Any
+from typing import NamedTuple
 
 import numpy as np
 
 from tracekit.analysis.causes.calls import Call, clock_of
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.words import duration
-from tracekit.checks.leaders.check import leaders
+from tracekit.checks.leaders.check import leaderships
+from tracekit.checks.leaders.reigns import Reign
 from tracekit.checks.leaders.roles import has_leaders
 from tracekit.execution import Execution
 from tracekit.order.episodes import FAULTS, Episode, episodes
 from tracekit.trace.schema import Kind
 
 STATES = {"crash": "down", "kill": "down", "pause": "paused", "slow": "slow", "delay": "behind a slow link"}
+OUTAGES = ("crash", "kill")
 NOUNS = {"kill": "crash", "slow": "slowdown"}
 MAX_EVENTS = 100_000
 MAX_NAMED = 3
+
+
+class Disturbance(NamedTuple):
+    """A fault or an election.
+
+    Attributes
+    ----------
+    row: the event at which it began.
+    clause: what happened, such as ``n2 was paused``.
+    down: the process that it took down, if any.
+    """
+
+    row: int
+    clause: str
+    down: str | None = None
 
 
 class Disturbances:
@@ -44,17 +61,18 @@ class Disturbances:
         ordered: list[int] = rows[order_by(self.clock.values[rows], rows)].tolist()
         return ordered
 
-    def between(self, first: int, last: int, servers: Collection[str]) -> list[tuple[int, str]]:
-        """What disturbed some servers between two events: the row at which each thing began, and a clause."""
+    def between(self, first: int, last: int, servers: Collection[str]) -> list[Disturbance]:
+        """What disturbed some servers between two events."""
         if self.clock is None or not self.clock.has(np.array([first, last])).all():
             return []
         since, until = self.clock.values[[first, last]]
         faults = [one for one in self.episodes if affects(one, servers) and self.overlaps(one, since, until)]
         last_of_each = {(one.state, one.process): one for one in faults}
-        clauses = [(one.start, _clause(one)) for one in last_of_each.values()]
-        elected = [reign for reign in self.reigns if since <= reign["from, ns"] <= until]
-        clauses += [(self._row(one), f"{one['leader']} became the leader{self._term(one)}") for one in elected[-1:]]
-        return list({clause: (row, clause) for row, clause in clauses}.values())[-MAX_NAMED:]
+        disturbances = [_fault(one) for one in last_of_each.values()]
+        elected = [reign for reign in self.reigns if reign.began_between(since, until)]
+        disturbances += [_election(reign) for reign in elected[-1:]]
+        without_repeats = {one.clause: one for one in disturbances}
+        return list(without_repeats.values())[-MAX_NAMED:]
 
     def overlaps(self, episode: Episode, since: Int64, until: Int64) -> Bool:
         """Whether a fault was in force at some time between two times, elementwise."""
@@ -72,37 +90,31 @@ class Disturbances:
         return f"the {noun}{whose} at {when or self.trace.event(episode.start)}"
 
     @cached_property
-    def _leadership(self) -> Mapping[str, Any]:
-        return leaders(self.execution, self.execution.options).facts if has_leaders(self.execution) else {}
-
-    @cached_property
-    def reigns(self) -> list[dict[str, Any]]:
-        """Who led when, as `timing.leaders` lists it. With several groups it is unknown which one has the key."""
-        reigns = self._leadership.get("leaders", []) if self.is_timed else []
-        timed = [reign for reign in reigns if None not in (reign["from, ns"], reign["to, ns"])]
-        return timed if len({reign["group"] for reign in reigns}) == 1 else []
+    def reigns(self) -> list[Reign]:
+        """Who led when, where both times are known. With several groups it is unknown which one has the key."""
+        if not self.is_timed or not has_leaders(self.execution):
+            return []
+        reigns = [reign for group in leaderships(self.execution) for reign in group.first_reigns()]
+        if len({reign.group for reign in reigns}) != 1:
+            return []
+        return [reign for reign in reigns if None not in (reign.from_ns, reign.to_ns)]
 
     def deposed(self, server: str, read: Call) -> tuple[int, str] | None:
         """If a server served a read as the leader after another had replaced it: that election, and a sentence."""
         if read.start is None or read.end is None:
             return None
-        begun = [reign for reign in self.reigns if reign["from, ns"] < read.start and reign["term"] is not None]
-        own = next((reign for reign in reversed(begun) if reign["leader"] == server), None)
-        if own is None or (own["to, ns"] < read.end and own["ended"] != "still leading"):
+        begun = [(one.term, one) for one in self.reigns if one.term is not None and one.began_before(read.start)]
+        own_reigns = [(term, reign) for term, reign in begun if reign.leader == server]
+        if not own_reigns:
             return None
-        new = next((reign for reign in begun if reign["term"] > own["term"]), None)
+        own_term, own = own_reigns[-1]
+        if own.ended_before(read.end):
+            return None
+        new = next((reign for term, reign in begun if term > own_term), None)
         if new is None:
             return None
-        replaced = f"{new['leader']} had been elected{self._term(new)}"
-        return self._row(new), f"{server} still acted as the leader{self._term(own)}, although {replaced}."
-
-    def _row(self, reign: Mapping[str, Any]) -> int:
-        row = self.trace.find(reign["from"])
-        assert row is not None, "a reign begins at an event"
-        return row
-
-    def _term(self, reign: Mapping[str, Any]) -> str:
-        return "" if reign["term"] is None else f" in {self._leadership['term is called']} {reign['term']}"
+        replaced = f"{new.leader} had been elected{_in_term(new)}"
+        return new.first_row, f"{server} still acted as the leader{_in_term(own)}, although {replaced}."
 
     def restart_between(self, first: int, last: int) -> int | None:
         """The last event between two of one process at which it restarted or lost its state."""
@@ -122,6 +134,19 @@ def affects(episode: Episode, servers: Collection[str]) -> bool:
     sides = [set(group.split()).intersection(servers) for group in episode.groups]
     named = sum(map(len, sides))
     return not sides or named == 1 or sum(map(bool, sides)) > 1
+
+
+def _in_term(reign: Reign) -> str:
+    return "" if reign.term is None else f" in {reign.term_word} {reign.term}"
+
+
+def _election(reign: Reign) -> Disturbance:
+    return Disturbance(reign.first_row, f"{reign.leader} became the leader{_in_term(reign)}")
+
+
+def _fault(episode: Episode) -> Disturbance:
+    down = episode.process if episode.state in OUTAGES else None
+    return Disturbance(episode.start, _clause(episode), down)
 
 
 def _clause(episode: Episode) -> str:

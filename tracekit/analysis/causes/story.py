@@ -79,15 +79,19 @@ class _Story:
         told = self._arrival(source, own, sightings) if own else self._absence(source, write, sightings)
         code, summary = told or self._by_participants(write) or ("server", f"{self.server} served the read.")
         disturbances = self.execution.derive(Disturbances)
-        lines = disturbances.between(write.invoke, self.miss.read.completion, {self.server, *self.involved})
-        lines = [line for line in lines if code != "restart" or not line[1].startswith(f"{self.server} was down")]
+        meanwhile = disturbances.between(write.invoke, self.miss.read.completion, {self.server, *self.involved})
+        if code == "restart":  # The summary already implies that the server was down.
+            meanwhile = [one for one in meanwhile if one.down != self.server]
         if deposed := disturbances.deposed(self.server, self.miss.read):
-            lines, summary = [line for line in lines if line[0] != deposed[0]], f"{summary} {deposed[1]}"
-            self._add_row(deposed[0])
-        for row, _ in lines:
-            self._add_row(row)
-        between = f" Between the write and the read, {listed([clause for _, clause in lines])}." if lines else ""
-        return code, summary + between
+            election, sentence = deposed
+            meanwhile = [one for one in meanwhile if one.row != election]
+            summary += f" {sentence}"
+            self._add_row(election)
+        for one in meanwhile:
+            self._add_row(one.row)
+        if meanwhile:
+            summary += f" Between the write and the read, {listed([one.clause for one in meanwhile])}."
+        return code, summary
 
     @property
     def write(self) -> str:

@@ -11,8 +11,8 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, order_by, unique
 from tracekit.base.words import count, duration, listed
-from tracekit.checks.leaders.elections import REASONS, failed_candidacies
-from tracekit.checks.leaders.reigns import ENDINGS, clock_of, reigns_of, times_of, vacancies_of
+from tracekit.checks.leaders.elections import REASON_CODES, REASONS, failed_candidacies
+from tracekit.checks.leaders.reigns import ENDING_CODES, ENDINGS, Reign, clock_of, reigns_of, times_of, vacancies_of
 from tracekit.checks.leaders.roles import Roles, has_leaders, roles_of
 from tracekit.checks.rules.check import check
 from tracekit.execution import Execution, Options
@@ -45,13 +45,37 @@ class Leadership:
         """Why each election failed, as an index into `REASONS`."""
         return self.elections.facts.reason[self.elections.bounds[:-1]]
 
-    def leaders(self) -> Iterator[Entry]:
-        """Each reign as JSON."""
+    def first_reigns(self) -> Iterator[Reign]:
+        """Yields up to `MAX_ENTRIES` reigns."""
         reigns = self.reigns[:MAX_ENTRIES]
         columns = (column.tolist() for column in reigns.columns.values())
         for at, leader, term, until, ending in zip(*columns, strict=True):
-            own = {"leader": self.view.names[leader], "term": term if term >= 0 else None, "ended": ENDINGS[ending]}
-            yield own | self._period(at, until)
+            yield Reign(
+                leader=self.view.names[leader],
+                group=self.roles.group,
+                term=term if term >= 0 else None,
+                term_word=self.roles.word,
+                ending=ending,
+                first_row=int(self.view.rows[at]),
+                last_row=int(self.view.rows[until]),
+                from_ns=self._time(at),
+                to_ns=self._time(until),
+            )
+
+    def leaders(self) -> Iterator[Entry]:
+        """Each reign as JSON."""
+        for reign in self.first_reigns():
+            yield {
+                "leader": reign.leader,
+                "term": reign.term,
+                "ended": ENDINGS[reign.ending],
+                "ended code": ENDING_CODES[reign.ending],
+                "group": reign.group or None,
+                "from": self.view.trace.event(reign.first_row),
+                "to": self.view.trace.event(reign.last_row),
+                "from, ns": reign.from_ns,
+                "to, ns": reign.to_ns,
+            }
 
     def without_leader(self) -> Iterator[Entry]:
         """Each vacancy as JSON."""
@@ -69,6 +93,7 @@ class Leadership:
                 "attempts": len(attempts),
                 "pre-vote": bool(pre_votes[attempts.at[0]]),
                 "reason": REASONS[attempts.reason[0]],
+                "reason code": REASON_CODES[attempts.reason[0]],
             } | self._period(first, last)
 
     def _earliest_first(self, at: Int64) -> list[int]:
@@ -85,11 +110,16 @@ class Leadership:
         }  # fmt: skip
 
 
+def leaderships(execution: Execution) -> list[Leadership]:
+    """Returns the groups that have had a leader or an election."""
+    groups = [Leadership(roles) for roles in roles_of(execution) if len(roles.leads)]
+    return [group for group in groups if len(group.reigns) or len(group.elections)]
+
+
 @check("timing.leaders", applies=has_leaders, measured=True, only_measures=lambda execution: True)
 def leaders(execution: Execution, options: Options) -> CheckResult:
     """This check only measures and never fails."""
-    groups = [Leadership(roles) for roles in roles_of(execution) if len(roles.leads)]
-    groups = [group for group in groups if len(group.reigns) or len(group.elections)]
+    groups = leaderships(execution)
     if not groups:
         return CheckResult(applicable=False)
     lengths = np.concatenate([group.lengths for group in groups])
@@ -134,9 +164,9 @@ def _describe_leaders(groups: Sequence[Leadership]) -> str:
         leader, term = last.view.names[last.reigns.leader[-1]], int(last.reigns.term[-1])
         return f"{count(total, 'leader')} elected, most recently {leader}" + (f" ({word} {term})" if term >= 0 else "")
     reigns = [
-        entry["leader"] + ("" if entry["term"] is None else f" ({word} {entry['term']})")
+        reign.leader + ("" if reign.term is None else f" ({word} {reign.term})")
         for group in groups
-        for entry in group.leaders()
+        for reign in group.first_reigns()
     ]
     terms = [term for group in groups for term in group.reigns.term.tolist() if term >= 0]
     are_rivals = len(groups) == 1 and len(set(terms)) < len(terms)

@@ -16,6 +16,8 @@ from tracekit.trace.schema import Kind
 
 REASONS = ("stale log", "split vote", "unreachable peers", "candidate crashed", "outbid", None)
 """If the candidates of one election lost for different reasons, the first of these stands for it."""
+REASON_CODES = ("stale-log", "split-vote", "unreachable-peers", "candidate-crashed", "outbid", None)
+"""The same reasons for programs. They appear in the JSON result and never change."""
 STALE_LOG, SPLIT_VOTE, UNREACHABLE, CRASHED, OUTBID, NOT_RECORDED = range(6)
 REQUESTS = ("raft.request_vote", "raft.pre_vote", "paxos.prepare")
 RESPONSES = ("raft.request_vote_response", "raft.pre_vote_response", "paxos.promise", "paxos.refusal")

@@ -13,6 +13,8 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 ENDINGS = ("unknown", "crashed", "stepped down", "still leading")
+ENDING_CODES = ("unknown", "crashed", "stepped-down", "still-leading")
+"""The same endings for programs. They appear in the JSON result and never change."""
 UNKNOWN, CRASHED, STEPPED_DOWN, STILL_LEADING = range(4)
 
 
@@ -30,6 +32,41 @@ class Reigns(Facts):
     term: Int64
     until: Int64
     ending: Int64
+
+
+@immutable
+class Reign:
+    """One of the `Reigns`, with names and times instead of positions.
+
+    Attributes
+    ----------
+    term: None if the protocol numbers none. term_word: what the protocol calls a term.
+    ending: an index into `ENDINGS`.
+    first_row, last_row: the rows of the events at which it began and ended.
+    from_ns, to_ns: their times, if they have any.
+    """
+
+    leader: str
+    group: str
+    term: int | None
+    term_word: str
+    ending: int
+    first_row: int
+    last_row: int
+    from_ns: int | None
+    to_ns: int | None
+
+    def began_before(self, time_ns: int) -> bool:
+        """Whether it is known to have begun before a time."""
+        return self.from_ns is not None and self.from_ns < time_ns
+
+    def began_between(self, since_ns: int, until_ns: int) -> bool:
+        """Whether it is known to have begun between two times, inclusive."""
+        return self.from_ns is not None and since_ns <= self.from_ns <= until_ns
+
+    def ended_before(self, time_ns: int) -> bool:
+        """Whether its last event is before a time. A reign that lasts to the end of the recording has not ended."""
+        return self.ending != STILL_LEADING and self.to_ns is not None and self.to_ns < time_ns
 
 
 @immutable

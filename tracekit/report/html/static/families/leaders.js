@@ -12,7 +12,8 @@ import { el, number, plural, shortened, svg, timeText, traced, widthOf } from ".
 
 const [ROW, BAR, TOP, MAX_ROWS, MAX_GROUPS, LISTED] = [32, 22, 22, 12, 3, 6];
 const PADDING = 4;
-const ENDINGS = new Map([["crashed", "until it crashed"], ["stepped down", "until it stepped down"], ["still leading", "until the end of the recording"]]);
+const ENDINGS = new Map([["crashed", "until it crashed"], ["stepped-down", "until it stepped down"], ["still-leading", "until the end of the recording"]]);
+const SHORT_REASONS = new Map([["unreachable-peers", "unreachable"]]);
 
 /** @param {Moment} moment @param {{width: number, theme: any, reveal: (event: string) => void}} data */
 export function draw(moment, { width, theme, reveal }) {
@@ -91,10 +92,11 @@ function rowsOf({ word, unit, last, leaders, gaps, elections, faults }) {
     const own = (/** @type {Period[]} */ periods) => periods.filter((period) => period.group === group);
     for (const p of own(leaders).sort((a, b) => String(a.leader).localeCompare(b.leader, "en", { numeric: true }))) {
       const led = `${p.leader} led${term(p) && ` ${term(p)}`}`;
-      if (p.ended === "unknown") add(`${p.leader} leads`, p, "leader unsure", [term(p), p.term?.toString()], `${led}. The recording does not show when that ended.`);
+      const ending = p["ended code"];
+      if (ending === "unknown") add(`${p.leader} leads`, p, "leader unsure", [term(p), p.term?.toString()], `${led}. The recording does not show when that ended.`);
       else {
-        const whole = p.ended === "still leading" ? { ...p, end: last } : p;
-        add(`${p.leader} leads`, whole, "leader", [term(p), p.term?.toString()], `${led}${lasting(whole)}, ${ENDINGS.get(p.ended)}.`);
+        const whole = ending === "still-leading" ? { ...p, end: last } : p;
+        add(`${p.leader} leads`, whole, "leader", [term(p), p.term?.toString()], `${led}${lasting(whole)}, ${ENDINGS.get(ending)}.`);
       }
     }
     const name = own(gaps).every(({ certain }) => certain) ? "no leader" : "no known leader";
@@ -102,7 +104,7 @@ function rowsOf({ word, unit, last, leaders, gaps, elections, faults }) {
     for (const p of own(elections)) {
       const what = p.attempts > 1 ? plural(p.attempts, p["pre-vote"] ? "pre-vote" : "election") : p["pre-vote"] ? "a pre-vote" : "an election";
       const text = `${p.candidates.join(" and ") || "A candidate"} did not win ${what}${term(p) && ` (${term(p)})`}${p.reason ? `: ${p.reason}` : ""}.`;
-      add("failed elections", p, "election", [p.reason, p.reason?.replace(/ peers$/, "")], text);
+      add("failed elections", p, "election", [p.reason, SHORT_REASONS.get(p["reason code"])], text);
     }
   }
   for (const p of faults) {
