@@ -11,11 +11,13 @@ from collections.abc import Iterator
 import click
 
 from docs.generate.markdown import inline
+from tracekit.cli.grouped import GroupedCommand
 from tracekit.cli.main import tracekit_command
 
 INTRODUCTION = """# Command line
 
 This page describes every command and option. `--help` adds examples, and the faults and mutants of each protocol.
+For `analyze`, `show` and `shrink`, `-h` shows only the most common options.
 Wherever a command takes a trace, you can name a sample from `tracekit list samples` instead.
 [Reading the output](../getting-started/output.md#exit-codes) lists the exit codes.
 
@@ -43,11 +45,16 @@ def _sections(context: click.Context, described: dict[tuple[str, str], str]) -> 
     yield f"```text\nUsage: {path} {' '.join(command.collect_usage_pieces(context))}\n```"
     yield from _paragraphs(command.help or "")
 
+    groups = command.grouped_options() if isinstance(command, GroupedCommand) else {"": command.params}
     by_command: defaultdict[str, list[tuple[str, str]]] = defaultdict(list)
-    for option in filter(None, (_option(parameter, context) for parameter in command.params)):
-        by_command[described.setdefault(option, path)].append(option)
-    if own := by_command.pop(path, None):
-        yield "\n".join(f"- `{usage}`: {inline(RANGE.sub('', text))}" for usage, text in own)
+    for heading, parameters in groups.items():
+        for option in filter(None, (_option(parameter, context) for parameter in parameters)):
+            by_command[described.setdefault(option, path)].append(option)
+        own = by_command.pop(path, None)
+        if own and heading:
+            yield f"### {heading}"
+        if own:
+            yield "\n".join(f"- `{usage}`: {inline(RANGE.sub('', text))}" for usage, text in own)
     for other, options in by_command.items():
         names = ", ".join(f"`{usage.split(', ')[-1].split()[0]}`" for usage, _ in options)
         yield f"These work as in [{other}](#{other.replace(' ', '-')}): {names}."

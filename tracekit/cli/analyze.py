@@ -17,6 +17,7 @@ from tracekit.base import shell
 from tracekit.base.words import clean, count
 from tracekit.cli.completion import checks, consistency, formats, models, offer
 from tracekit.cli.encoding import write_for_programs
+from tracekit.cli.grouped import Brief, GroupedCommand
 from tracekit.cli.text import (
     Bytes,
     Seconds,
@@ -41,8 +42,36 @@ if TYPE_CHECKING:
 OUTPUTS = ("text", "json", "jsonl", "junit", "sarif", "github", "gitlab")
 LOGS = ("text", "github")
 
+GROUPS = {
+    "What to check": ("--check", "--expect", "--all", "--never", "--inevitable", "--monitor", "--budget"),
+    "Reading the files": ("--from", "--join", "--repeats"),
+    "What to assume about the run": ("--model", "--causality", "--skew", "--complete", "--settle"),
+    "Output": ("--report", "--report-size", "--assets", "--format", "--color", "--verbose"),
+    "Known violations": ("--baseline", "--update-baseline"),
+    "Large or growing runs": ("--follow", "--state", "--horizon", "--max-memory", "--engine", "--scratch"),
+    "Configuration": ("--config", "--no-config"),
+}
+BRIEF = Brief(
+    about="Check recorded runs, and show the events behind each violation. TRACE is a file, a folder, an archive, a "
+    "glob, or - for standard input.",
+    options={
+        "--check": "Require the checks that match, such as 'raft.*'.",
+        "--expect": "Require a consistency model or an isolation level.",
+        "--model": "Check operations against this model, such as kv.",
+        "--from": "Use this format or mapping instead of detecting it.",
+        "--report": "Also write an interactive HTML report.",
+        "--format": "Choose the output format, such as json or junit.",
+        "--follow": "Check logs as they grow.",
+        "--verbose": "Show every check, measurement and assumption.",
+    },
+    examples=("tracekit analyze n1.log n2.log --report report.html", "tracekit analyze history.edn --expect causal"),
+)
+
 
 @click.command(
+    cls=GroupedCommand,
+    groups=GROUPS,
+    brief=BRIEF,
     short_help="Check recorded runs and explain any violations.",
     epilog="""\b
 Examples:

@@ -11,7 +11,9 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from tracekit.base import shell
+from tracekit.cli.analyze import GROUPS
 from tracekit.cli.completion import offer
+from tracekit.cli.grouped import Brief, GroupedCommand
 from tracekit.cli.one_run import given_options, read_with_settings, run_options
 from tracekit.cli.text import read_one, status, style, width
 from tracekit.errors import TracekitError, nearest
@@ -23,8 +25,28 @@ if TYPE_CHECKING:
 SHOWN_PROCESSES = 40
 """The most processes whose state is printed."""
 
+BRIEF = Brief(
+    about="Inspect a recorded run. Without options, print an overview. Name an EVENT as PROCESS:SEQ (n1:203) or "
+    "FILE:LINE (n1.log:912).",
+    options={
+        "--around": "Show an event with its nearest causes and effects.",
+        "--why": "Explain why a response is allowed, or why it is not.",
+        "--where": "List the events that match EXPR.",
+        "--possibly": "Look for a global state in which EXPR is true.",
+        "--browser": "Open the interactive report in a browser.",
+        "--from": "Use this format or mapping instead of detecting it.",
+    },
+    examples=(
+        "tracekit show run.parquet --around n1:203",
+        """tracekit show run.parquet --where 'raft.role == "leader"'""",
+    ),
+)
+
 
 @click.command(
+    cls=GroupedCommand,
+    groups={"What to show": ("--around", "--why", "--where", "--possibly", "--browser"), **GROUPS},
+    brief=BRIEF,
     short_help="Inspect a run, its events, or its possible states.",
     epilog="""\b
 Examples:
@@ -88,8 +110,8 @@ def command(
 
     Several files are joined as the logs of one run.
 
-    The options from --check onward are those of `tracekit analyze`. All of them except --from, --skew and --budget
-    require --why. Only --why reads the configuration file.
+    Of the options that this command shares with `tracekit analyze`, all except --from, --skew and --budget require
+    --why. Only --why reads the configuration file.
     """
     from tracekit.execution import Execution, Options
     from tracekit.order.predicates import possibly

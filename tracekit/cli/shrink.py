@@ -9,15 +9,35 @@ import click
 
 from tracekit.base import shell
 from tracekit.base.words import clean, count, wrapped
+from tracekit.cli.analyze import GROUPS
 from tracekit.cli.completion import offer
+from tracekit.cli.grouped import Brief, GroupedCommand
 from tracekit.cli.one_run import read_with_settings, run_options
 from tracekit.cli.text import PROGRESS_DELAY_S, stages, width, writable
 
 if TYPE_CHECKING:
     from tracekit.explain.shrinking import Excerpt
 
+BRIEF = Brief(
+    about="Shrink a run to a minimal excerpt that still shows its first violation, for a bug report or a test.",
+    options={
+        "--output": "Write the excerpt to this file. Required.",
+        "--anonymize": "Replace names, keys and values.",
+        "--check": "Keep a violation of the checks that match.",
+        "--expect": "Require a consistency model or an isolation level.",
+        "--from": "Use this format or mapping instead of detecting it.",
+    },
+    examples=(
+        "tracekit shrink run.parquet -o small.jsonl",
+        "tracekit shrink history.edn --expect snapshot --anonymize -o report.jsonl",
+    ),
+)
+
 
 @click.command(
+    cls=GroupedCommand,
+    groups={"The excerpt": ("--output", "--anonymize"), **GROUPS},
+    brief=BRIEF,
     short_help="Shrink a run to a minimal excerpt with the same violation.",
     epilog="""\b
 Examples:
