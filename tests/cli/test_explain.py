@@ -1,7 +1,6 @@
 """tracekit explain on the manual's pages, and the grouped list of samples."""
 
 import os
-import pty
 import re
 import subprocess
 import sys
@@ -68,7 +67,7 @@ def test_rendering_leaves_no_markup_and_cuts_off_no_text(name):
 
 
 def test_a_terminal_gets_the_rendered_page():
-    reader, writer = pty.openpty()
+    reader, writer = pytest.importorskip("pty").openpty()
     arguments = [sys.executable, "-m", "tracekit", "explain", "plugins"]
     with subprocess.Popen(arguments, stdout=writer, env={**os.environ, "NO_COLOR": "1"}):
         os.close(writer)

@@ -69,7 +69,7 @@ def test_a_client_of_ones_own(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.skipif(not shutil.which("setpriv"), reason="needs Linux")
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL], ids=lambda number: number.name)
+@pytest.mark.parametrize("number", [s for s in signal.Signals if s.name in ("SIGINT", "SIGTERM", "SIGKILL")])
 def test_a_signal_leaves_no_server(number: signal.Signals, scratch: Path) -> None:
     require("redis")
     command = [sys.executable, "-m", "tracekit", "record", "redis", "--start=2", "--duration=4m", "--timeout=60s"]

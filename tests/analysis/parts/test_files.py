@@ -4,7 +4,6 @@ import gzip
 import importlib
 import json
 import re
-import resource
 import signal
 import subprocess
 import sys
@@ -30,6 +29,7 @@ from tracekit.trace import memory
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 SCHEMA = json.loads((Path(tracekit.__file__).parent / "result.schema.json").read_text())
+resource = pytest.importorskip("resource")
 TRACEKIT = [sys.executable, "-m", "tracekit", "analyze"]
 
 
