@@ -1,0 +1,64 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  full:
+    name: All tests, lint and types
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      # .ci/run installs Debian's servers and Chromium. Ubuntu has Chromium only as a snap.
+      image: debian:12
+      # Tests kill processes and wait for them to disappear, so something must reap orphans.
+      options: --init
+    env:
+      LANG: C.UTF-8
+      # pip ignores its default cache here, because root does not own the job's home folder.
+      PIP_CACHE_DIR: /var/cache/pip
+    steps:
+      - name: Install what the checkout and the cache need
+        run: |
+          apt-get update -qq
+          DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends ca-certificates git zstd
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/cache@v5
+        with:
+          path: ${{ env.PIP_CACHE_DIR }}
+          key: pip-debian-12-${{ hashFiles('pyproject.toml') }}
+          restore-keys: pip-debian-12-
+      - run: bash .ci/run
+
+  quick:
+    name: Quick tests (${{ matrix.os }}, Python ${{ matrix.python }})
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, windows-2025]
+        python: ["3.11", "3.12", "3.13"]
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: ${{ matrix.python }}
+          cache: pip
+          cache-dependency-path: pyproject.toml
+      - run: python -m pip install -q ".[test]"
+      - run: pytest -q
