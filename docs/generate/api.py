@@ -54,12 +54,13 @@ def _describe(name: str, value: Any) -> Iterator[str]:
     if is_class and issubclass(value, Enum):
         yield "Members: " + ", ".join(f"`{member.name}`" for member in value) + "."
     if is_class:
-        yield from _members(value, vars(value))
+        own_classes = [cls for cls in reversed(value.__mro__) if cls.__module__.startswith("tracekit.")]
+        yield from _members(value, {name: None for cls in own_classes for name in vars(cls)})
 
 
 def _members(cls: type, names: Iterable[str]) -> Iterator[str]:
     for member_name in names:
-        member = vars(cls)[member_name]
+        member = inspect.getattr_static(cls, member_name)
         is_property = isinstance(member, property | cached_property)
         function = member if is_property else getattr(member, "__func__", member)
         is_method = inspect.isfunction(function) and function.__name__ == member_name

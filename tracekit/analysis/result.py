@@ -79,7 +79,7 @@ class Cutting:
 
 @dataclass(frozen=True)
 class RunResult:
-    """The outcome of one analysis of one trace. `tracekit.Result` adds the ways to display it."""
+    """The outcome of one analysis of one trace. `tracekit.Result` adds ways to display it."""
 
     trace: TraceSummary
     checks: tuple[CheckResult, ...]

@@ -294,8 +294,9 @@ class _Parser:
 
     def place(self, key: str) -> tuple[int, str]:
         """Returns the number and the text of the line that defines a key. The number is 0 if it is not found."""
+        name = f'"?{re.escape(key)}"?'
         for number, line in enumerate(self.lines, 1):
-            if re.match(rf'\s*"?{re.escape(key)}"?\s*=|\s*\[+\s*"?{re.escape(key)}"?\s*\]', line):
+            if key in line and re.match(rf"\s*{name}\s*=|\s*\[+\s*{name}\s*\]", line):
                 return number, line.strip()
         return 0, ""
 
