@@ -39,7 +39,7 @@ LIMIT = 100_000
 """The default limit on the number of cuts that are enumerated."""
 
 
-class Ordered(Protocol):
+class OrderedExecution(Protocol):
     """A run whose events have been ordered, such as a `tracekit.Execution`."""
 
     @property
@@ -100,7 +100,7 @@ class Detection:
 
 
 def possibly(
-    execution: Ordered,
+    execution: OrderedExecution,
     expression: str,
     *,
     within: Window | None = None,
@@ -145,7 +145,7 @@ def possibly(
 
 
 def definitely(
-    execution: Ordered,
+    execution: OrderedExecution,
     expression: str,
     *,
     within: Window | None = None,
@@ -183,7 +183,7 @@ def _add_typo_remarks(detection: Detection, binder: Binder) -> Detection:
 
 
 def extremes(
-    execution: Ordered,
+    execution: OrderedExecution,
     total: str,
     *,
     within: Window | None = None,
