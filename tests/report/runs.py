@@ -190,7 +190,7 @@ def figure8() -> tuple[Result, Execution]:
         not_checked=("liveness", "9 families that have no events here (paxos, pbft, dht, ...)"),
         broken_assumptions=("n5 crashed with its disk",),
         seconds=61.4,
-        tool="tracekit 0.1.0",
+        tool="tracekit 0.2.0",
         command="tracekit analyze sample_traces/raft-figure8.parquet --report report.html",
         again="tracekit simulate raft --nodes 5 --seed 11 --mutant commit-older-term -o x.parquet",
     )
