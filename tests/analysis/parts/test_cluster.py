@@ -19,6 +19,7 @@ from tests.analysis.parts.test_files import findings
 from tracekit.analysis.parts import cluster as engine
 from tracekit.errors import TracekitError
 from tracekit.trace import storage
+from tracekit.version import TOOL
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 SAMPLES = Path(__file__).parents[3] / "sample_traces"
@@ -188,7 +189,7 @@ def test_a_worker_with_another_version_is_an_error(cluster, history, capsys):
     try:
         code, runs, errors = analyze(capsys, history, *on(cluster))
     finally:
-        cluster.run(set_version, engine.TOOL)
+        cluster.run(set_version, TOOL)
     assert (code, runs) == (2, []) and "a different version of tracekit" in errors and "0.0.1" in errors
 
 

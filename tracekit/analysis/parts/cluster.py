@@ -14,12 +14,12 @@ from contextlib import ExitStack, contextmanager
 from itertools import islice
 from typing import Any, TypeVar
 
+from tracekit.base import installation
 from tracekit.base.immutable import immutable
 from tracekit.base.threads import Task
 from tracekit.base.words import size
 from tracekit.errors import TracekitError
 from tracekit.trace.memory import BASE, MINIMUM, keep_freed, set_limit
-from tracekit.version import TOOL
 
 R = TypeVar("R")
 
@@ -46,7 +46,8 @@ class Cluster:
         """See `Engine`. Raises TracekitError TK116 if the cluster fails."""
         import cloudpickle
 
-        run = _runner()
+        wanted = installation.describe_installation()
+        run = _runner(wanted)
         submitted = (self.client.submit(run, cloudpickle.dumps((function, task)), pure=False) for task in tasks)
         with _failing_as(self.at):
             futures = deque(islice(submitted, TASKS_PER_WORKER * self.workers))
@@ -54,10 +55,10 @@ class Cluster:
             with _failing_as(self.at):
                 worker_has, succeeded, outcome = self._wait(futures.popleft())
                 futures.extend(islice(submitted, 1))
-            if worker_has != TOOL:
+            if worker_has != wanted:
                 raise TracekitError(
-                    "TK116", "a worker has a different version of tracekit", at=self.at, found=worker_has, want=TOOL,
-                    help="install the same version on all workers",
+                    "TK116", "a worker has a different version of tracekit", at=self.at, found=worker_has, want=wanted,
+                    help="install the same release or commit on all workers, then restart them",
                 )  # fmt: skip
             if not succeeded:
                 raise outcome
@@ -76,15 +77,15 @@ class Cluster:
         return fetching.result()
 
 
-def _runner() -> Callable[[bytes], tuple[str, bool, Any]]:
+def _runner(wanted: str) -> Callable[[bytes], tuple[str, bool, Any]]:
     """What a worker is sent. It is sent as code, so that it can say which tracekit the worker has, if any."""
-    wanted = TOOL
+    import cloudpickle
+
+    cloudpickle.register_pickle_by_value(installation)
+    describe_installation = installation.describe_installation
 
     def run(task: bytes) -> tuple[str, bool, Any]:
-        try:
-            from tracekit.version import TOOL as installed  # noqa: N811
-        except ImportError:
-            return "no tracekit", False, None
+        installed = describe_installation()
         if installed != wanted:
             return installed, False, None
         function, arguments = pickle.loads(task)

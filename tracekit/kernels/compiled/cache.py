@@ -14,6 +14,8 @@ from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
+from tracekit.base.installation import digest_sources
+
 
 @cache
 def say_once(message: str) -> None:
@@ -57,11 +59,9 @@ def folder() -> Path | None:
 
 @cache
 def _private_folder(base: str) -> Path | None:
-    sources = hashlib.sha256()
-    for path in sorted(Path(__file__).parents[1].rglob("*.py")):
-        sources.update(path.name.encode() + b"\0" + path.read_bytes() + b"\0")
+    digest = digest_sources(Path(__file__).parents[1])
     with suppress(OSError, RuntimeError):  # The user may have no home folder.
-        own = Path(base).expanduser().absolute() / "tracekit" / f"kernels-{sources.hexdigest()[:16]}"
+        own = Path(base).expanduser().absolute() / "tracekit" / f"kernels-{digest}"
         for path in (own.parents[1], own.parent, own):
             path.mkdir(parents=True, exist_ok=True, mode=0o700)
             if _is_shared(path.stat(), may_be_sticky=path != own):
