@@ -18,7 +18,7 @@ from tracekit.base.statements import Code
 
 HERE = Path(__file__).parent
 RELEASES = {path.stem.removeprefix("surface-"): json.loads(path.read_text()) for path in HERE.glob("surface-*.json")}
-LATEST = RELEASES["8ebfef3"]
+LATEST = RELEASES["9c30a57"]
 REORDERED = {"6eb85e2": ["python tracekit:CheckResult", "python tracekit:Run"]}
 VIOLATIONS = json.loads((HERE / "violations-8ebfef3.json").read_text())
 """By sample and check: the number of violations, then the names of their anomalies."""
@@ -45,11 +45,12 @@ def test_the_comparison_notices_breaks(today):
     ]
 
 
-def test_new_fields_are_keyword_only(today):
+@pytest.mark.parametrize("release", ["8ebfef3", "9c30a57"])
+def test_new_fields_are_keyword_only(release, today):
     def positional(parameters):
         return [name for name in parameters if not name.startswith("*")]
 
-    for name, parameters in LATEST.items():
+    for name, parameters in RELEASES[release].items():
         if isinstance(parameters, list) and name.rpartition(":")[2].isidentifier():
             assert len(positional(today[name])) == len(positional(parameters)), name
 
@@ -64,7 +65,8 @@ def test_every_name_in_the_manual_can_be_imported():
 def test_analyze_keeps_its_keywords():
     """Its signature takes any keyword, so the comparison of signatures cannot tell."""
     released = {name.strip("*=") for one in RELEASES.values() for name in one["python tracekit:analyze"]}
-    assert released - set(api.Settings.__annotations__) == {"source", "trace"}
+    released |= {name.strip("*=") for name in LATEST["python tracekit:sql"][2:]}  # It takes the same keywords.
+    assert released - {""} - set(api.Settings.__annotations__) == {"source", "trace"}
 
 
 def test_analyze_as_the_first_release_called_it():

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Unpack
 
-from tracekit.api import Settings, execution_of, settings_of
+from tracekit import api
 from tracekit.execution import Execution
 from tracekit.explain.shrinking import Excerpt, excerpt_of
 from tracekit.inputs.values import Source
 
 
-def shrink(source: Source | Execution, *, anonymize: bool = False, **settings: Unpack[Settings]) -> Excerpt:
+def shrink(source: Source | Execution, *, anonymize: bool = False, **settings: Unpack[api.Settings]) -> Excerpt:
     """Finds a minimal excerpt of a run that still shows its first violation.
 
     Parameters
@@ -27,5 +27,5 @@ def shrink(source: Source | Execution, *, anonymize: bool = False, **settings: U
     ------
     TracekitError: as `tracekit.analyze`; TK350 if no required check is violated; TK351 if no excerpt keeps it.
     """
-    execution = execution_of(source, settings)
-    return excerpt_of(execution, settings_of(settings), anonymize, settings.get("progress"))
+    execution = api.execution_of(source, settings)
+    return excerpt_of(execution, api.settings_of(settings), anonymize, settings.get("progress"))
