@@ -22,7 +22,8 @@ from tracekit.analysis.follow.follower import Follower, Status
 from tracekit.analysis.follow.inputs import Input
 from tracekit.analysis.follow.logs import Log
 from tracekit.analysis.follow.sources import Feed, Tail
-from tracekit.analysis.follow.state import StateFile, default_path, describe_task
+from tracekit.analysis.follow.state import StateFile
+from tracekit.analysis.follow.state_task import Task, default_path, describe_task
 from tracekit.analysis.parts.estimate import TEXT_FACTOR
 from tracekit.analysis.result import RunResult
 from tracekit.base.words import clean, count, listed
@@ -213,19 +214,19 @@ def followed(
         is_over = has_ended or (state is None and signal.SIGTERM not in received)
 
 
-def _open_state(
-    name: str | None, names: Sequence[str], task: Mapping[str, object], terminal: Terminal
-) -> StateFile | None:
+def _open_state(name: str | None, names: Sequence[str], task: Task, terminal: Terminal) -> StateFile | None:
     pipes = [log for log in names if is_pipe(Path(log))]
     if name is not None:
         if pipes:
             raise refuse(f"--state {name}", "a pipe cannot be read again, so it cannot be resumed", "follow a file")
         writable(name, "--state")
         return StateFile(Path(name), task)
+    if pipes:
+        return None
+    path = default_path(task)
     try:
-        if not pipes:
-            default_path(task).parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        return None if pipes else StateFile(default_path(task), task)
+        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        return StateFile(path, task)
     except (OSError, TracekitError) as error:
         why = error.summary if isinstance(error, TracekitError) else f"{error.filename}: {error.strerror}"
         terminal.note(f"cannot save progress ({why}). To be able to resume after a kill, add --state FILE")

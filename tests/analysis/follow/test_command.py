@@ -183,7 +183,7 @@ def test_a_state_belongs_to_its_logs_and_settings(capsys):
     for contents, arguments, words in [
         (saved, ["n2.jsonl"], "for other logs"),
         (saved, [LOG, "--skew", "5ms"], "with other settings"),
-        (saved.replace(b"state/1", b"state/2"), [LOG], "in another format"),
+        (saved.replace(b"state/2", b"state/3"), [LOG], "in another format"),
         (saved[:-20], [LOG], "is damaged"),
         (b"my notes\n", [LOG], "is not a state"),
     ]:

@@ -8,6 +8,8 @@ from tests.analysis.follow.compare import Script, compare, follow, write_logs
 from tests.record.support import ROOT
 from tracekit.analysis.follow import follower
 from tracekit.analysis.follow.state import StateFile
+from tracekit.analysis.follow.state_task import describe_task
+from tracekit.inputs.config import Config
 from tracekit.inputs.reading import read_trace
 
 SAMPLES = [
@@ -44,10 +46,8 @@ def test_a_log_that_lags_may_declare_a_process_byzantine(tmp_path):
 def test_saving_and_loading_in_every_round_changes_nothing(tmp_path, monkeypatch):
     data = write_logs(read_trace(path_of("raft-figure8")), tmp_path, split=False)[0].read_bytes()
     pieces = [data[start : start + len(data) // 4 + 1] for start in range(0, len(data), len(data) // 4 + 1)]
-    state, work = (
-        StateFile(tmp_path / "state", dict.fromkeys(("tool", "logs", "settings"), "") | {"schema": "tracekit.state/1"}),
-        follower.Follower._work,
-    )
+    state = StateFile(tmp_path / "state", describe_task(["run"], Config(), 15))
+    work = follower.Follower._work
 
     def work_and_reload(self, is_behind):
         work(self, is_behind)

@@ -1,0 +1,124 @@
+"""Turns the progress of following into plain JSON and Arrow streams, and back.
+
+Decoding builds only the classes that `state_names` lists. It imports nothing, and runs nothing that a file names.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import fields, is_dataclass, replace
+from enum import Enum
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.analysis.follow.state_names import class_named, cut_named, name_of_class, name_of_cut
+from tracekit.analysis.parts.cut import Cut
+from tracekit.analysis.parts.scratch import from_tables, to_table
+from tracekit.base.statements import Statement
+from tracekit.trace.guesses import Guess
+from tracekit.trace.trace import Trace
+
+ROW_FIELDS = ("process", "seq", "kind", "kept", "columns", "fragment", "outline")
+"""The fields of a trace that go into its Arrow stream, or are not stored."""
+
+
+def stored_fields(kind: type[Any]) -> list[str]:
+    """Returns the fields of a dataclass that are stored as JSON."""
+    names = [field.name for field in fields(kind)]
+    return [name for name in names if name not in ROW_FIELDS] if kind is Trace else names
+
+
+def encode(value: Any, tables: list[pa.Buffer]) -> Any:
+    """Returns plain JSON in which each object has its kind as its only key. The rows of traces go to `tables`."""
+
+    def each(values: Iterable[Any]) -> list[Any]:
+        return [encode(one, tables) for one in values]
+
+    def members() -> dict[str, Any]:
+        return {name: encode(getattr(value, name), tables) for name in stored_fields(type(value))}
+
+    if value is None or type(value) in (str, int, bool, float):
+        return value
+    match value:
+        case Guess():
+            parts = (value.code, value.chosen, value.evidence, value.declare, value.frozen().alternatives, value.facts)
+            return {"guess": each(parts)}
+        case Statement():
+            return {"statement": each((value.code, str(value), value.facts))}
+        case Enum():
+            return {"enum": [name_of_class(type(value)), value.value]}
+        case Cut():
+            return {"cut": name_of_cut(value)}
+        case Trace():
+            tables.append(_as_stream(value))
+            return {"trace": [len(tables) - 1, members()]}
+        case np.ndarray():
+            return {"array": [value.dtype.str, value.tolist()]}
+        case np.generic():
+            return value.item()
+        case Mapping():
+            return {"mapping": [each(pair) for pair in value.items()]}
+        case tuple() | frozenset() | set():
+            return {next(kind.__name__ for kind in (tuple, frozenset, set) if isinstance(value, kind)): each(value)}
+        case list():
+            return each(value)
+    return {"object": [name_of_class(type(value)), members()]} if is_dataclass(value) else value
+
+
+def decode(value: Any, tables: Sequence[memoryview]) -> Any:
+    """The inverse of `encode`. Raises LookupError, ValueError or TypeError for what this version does not know."""
+
+    def each(values: Iterable[Any]) -> list[Any]:
+        return [decode(one, tables) for one in values]
+
+    def members(kind: type[Any], encoded: Mapping[str, Any]) -> dict[str, Any]:
+        if encoded.keys() != set(stored_fields(kind)):  # A default in place of a missing field could hide a violation.
+            raise ValueError(f"{kind.__name__} has other fields")
+        return dict(zip(encoded, each(encoded.values()), strict=True))
+
+    match value:
+        case list():
+            return each(value)
+        case {"guess": parts}:
+            *arguments, facts = each(parts)
+            return Guess(*arguments, **facts)
+        case {"statement": parts}:
+            code, sentence, facts = each(parts)
+            return Statement(code, sentence, **facts)
+        case {"enum": [name, member]}:
+            return class_named(name)(member)
+        case {"cut": name}:
+            return cut_named(name)
+        case {"trace": [number, metadata]}:
+            return _from_stream(tables[number], members(Trace, metadata))
+        case {"array": [dtype, numbers]}:
+            return np.array(numbers, dtype)
+        case {"mapping": pairs}:
+            return dict(each(pairs))
+        case {"object": [name, encoded]}:
+            kind = class_named(name)
+            return kind(**members(kind, encoded))
+        case dict():
+            ((container, items),) = value.items()
+            return {"tuple": tuple, "frozenset": frozenset, "set": set}[container](each(items))
+    return value
+
+
+def _as_stream(rows: Trace) -> pa.Buffer:
+    """The rows in their order, followed by their numbers in their logs."""
+    numbers = np.arange(len(rows))
+    table = to_table(replace(rows, kept=numbers))
+    table = table.append_column("tracekit.kept", pa.array(numbers if rows.kept is None else rows.kept))
+    sink = pa.BufferOutputStream()
+    with pa.ipc.new_stream(sink, table.schema) as stream:
+        stream.write_batch(pa.record_batch([column.chunk(0) for column in table.columns], schema=table.schema))
+    return sink.getvalue()
+
+
+def _from_stream(data: memoryview, metadata: Mapping[str, Any]) -> Trace:
+    table, nothing = pa.ipc.open_stream(bytes(data)).read_all(), np.empty(0, np.int64)
+    like = Trace(process=nothing.astype(np.int32), seq=nothing, kind=nothing.astype(np.int8), **metadata)
+    rows = from_tables([table.drop_columns("tracekit.kept")], like)
+    return replace(rows, kept=np.array(table["tracekit.kept"], np.int64))

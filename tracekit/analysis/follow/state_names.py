@@ -1,0 +1,84 @@
+"""The names by which a saved state refers to classes and cuts. They never change, wherever the code moves.
+
+tests/released/test_state_format.py fails if a class that can be stored is missing here, or if its fields change.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from tracekit.analysis.follow import state_1
+from tracekit.analysis.follow.backlog import Past
+from tracekit.analysis.follow.checker import Progress
+from tracekit.analysis.follow.groups import Collected
+from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.follow.shelf import WindowsByKey
+from tracekit.analysis.parts.census import Census, Piece
+from tracekit.analysis.parts.cut import Cut
+from tracekit.analysis.parts.cuts import all_cuts
+from tracekit.analysis.parts.merging import Merged
+from tracekit.analysis.parts.scratch import Block
+from tracekit.analysis.parts.traffic import SentIds
+from tracekit.analysis.parts.windows import Windows
+from tracekit.base.statements import Assumed, Link, Why
+from tracekit.history.models.choice import Chosen
+from tracekit.results import Cause, CheckResult, Edge, Verdict, Violation, WitnessEvent
+from tracekit.trace.accounts import Account, Shape
+from tracekit.trace.guesses import Alternative
+from tracekit.trace.run import Run
+from tracekit.trace.trace import SetAside, SetAsides
+
+CLASSES: Mapping[str, type[Any]] = {
+    "account": Account,
+    "alternative": Alternative,
+    "assumed": Assumed,
+    "block": Block,
+    "cause": Cause,
+    "census": Census,
+    "check-result": CheckResult,
+    "chosen": Chosen,
+    "collected": Collected,
+    "edge": Edge,
+    "link": Link,
+    "log": Log,
+    "merged": Merged,
+    "past": Past,
+    "piece": Piece,
+    "progress": Progress,
+    "run": Run,
+    "sent-ids": SentIds,
+    "set-aside": SetAside,
+    "set-asides": SetAsides,
+    "shape": Shape,
+    "verdict": Verdict,
+    "violation": Violation,
+    "why": Why,
+    "windows": Windows,
+    "windows-by-key": WindowsByKey,
+    "witness-event": WitnessEvent,
+}
+UNLISTED = "unlisted"
+"""The name of any other class, such as a plugin's. Following goes on, but the state cannot be loaded."""
+
+_NAMES = {kind: name for name, kind in CLASSES.items()}
+
+
+def name_of_class(kind: type[Any]) -> str:
+    """Returns the name under which a dataclass or an enumeration is stored."""
+    return _NAMES.get(kind, UNLISTED)
+
+
+def class_named(name: str) -> type[Any]:
+    """Returns the class with this name in either format. Raises KeyError if there is none."""
+    return CLASSES[state_1.CLASS_NAMES.get(name, name)]
+
+
+def name_of_cut(cut: Cut) -> str:
+    """Returns the name under which a cut is stored. It has the words that JSON results use for the cut."""
+    return f"{cut.name}: {', '.join(cut.checks)}"
+
+
+def cut_named(name: str) -> Cut:
+    """Returns the cut with this name. Raises KeyError if there is none."""
+    return {name_of_cut(cut): cut for cut in all_cuts()}[name]

@@ -1,0 +1,67 @@
+"""Identifies what is being followed, so that a state is resumed only with the same logs and settings."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import fields
+from pathlib import Path
+from typing import Any
+
+from tracekit.analysis.follow import state_1
+from tracekit.inputs.config import Config
+from tracekit.inputs.settings import Settings
+
+SCHEMA = "tracekit.state/2"
+
+Task = Mapping[str, Mapping[str, Any]]
+"""For each format that can be read, what the first line of a state must say about the logs and the settings."""
+
+
+def describe_task(names: Sequence[str], config: Config, horizon: int) -> Task:
+    """Returns what must be the same in order to resume."""
+    logs = list(map(os.path.abspath, names))
+    settings = [config.settings(*names), *map(config.settings, names)]
+    files = _read_files(settings)
+    described = {
+        "settings": list(map(_without_defaults, settings)),
+        "horizon": horizon,
+        "files": {name: hashlib.sha256(contents).hexdigest() for name, contents in files.items()},
+    }
+    digest = hashlib.sha256(json.dumps(described, sort_keys=True).encode()).hexdigest()
+    return {
+        SCHEMA: {"schema": SCHEMA, "logs": logs, "settings": digest},
+        state_1.SCHEMA: state_1.describe_task(logs, settings, horizon, files.values()),
+    }
+
+
+def _read_files(settings: Sequence[Settings]) -> dict[str, bytes]:
+    """Returns the mappings, monitors and models that the settings name, sorted by name."""
+    contents = {}
+    for name in sorted({name for one in settings for name in one.files}):
+        with suppress(OSError):  # It may be the name of a format.
+            contents[name] = Path(name).read_bytes()
+    return contents
+
+
+def _without_defaults(settings: Settings) -> dict[str, Any]:
+    """Returns the settings that the user has changed. A new option therefore does not change the digest."""
+    defaults = Settings()
+    values = {field.name: getattr(settings, field.name) for field in fields(settings)}
+    return {name: value for name, value in values.items() if value != getattr(defaults, name)}
+
+
+def default_path(task: Task) -> Path:
+    """Returns a file among the user's own state, with a name of its own for each task.
+
+    A state that an earlier version has left under another name stays there.
+    """
+    home = os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state")  # noqa: PTH111 (it never raises)
+    paths = {}
+    for schema, head in task.items():
+        digest = hashlib.sha256(json.dumps(head).encode()).hexdigest()
+        paths[schema] = Path(home, "tracekit", f"follow-{digest[:16]}")
+    return next(filter(os.path.exists, paths.values()), paths[SCHEMA])
