@@ -63,6 +63,9 @@ def test_row_groups_read_in_parallel_give_the_written_values(seed, tmp_path, mon
     treat_as_large(monkeypatch)
     trace = read_parquet(path, progress=lambda done, total: seen.append(done))
     assert seen == sorted(seen) and seen[-1] == rows
+    assert trace.get("number").gather(np.arange(rows), np.int64).tolist() == [
+        -1 if number is None else number for number in columns["number"][0]
+    ]
     for name, (values, _) in columns.items():
         column, some = trace.columns[name], np.array(rng.sample(range(rows), 50))
         assert [column.at(row) for row in range(rows)] == values
@@ -71,9 +74,6 @@ def test_row_groups_read_in_parallel_give_the_written_values(seed, tmp_path, mon
         if isinstance(column, Column):
             assert column.values.dtype == plain.columns[name].values.dtype
     assert np.array_equal(trace.get("text").values, plain.get("text").values)
-    assert trace.get("number").gather(np.arange(rows), np.int64).tolist() == [
-        -1 if number is None else number for number in columns["number"][0]
-    ]
 
 
 def test_batches_may_come_in_any_order_and_with_gaps():
@@ -94,16 +94,21 @@ def test_a_damaged_row_group_is_reported_from_its_thread(tmp_path, monkeypatch):
         read_parquet(path)
 
 
+def as_tracekit(column):
+    """Reads the values in the way that tracekit's own modules do."""
+    return eval("column.values", {"__name__": "tracekit.checks", "column": column})
+
+
 def test_an_expansion_lives_as_long_as_its_users_unless_it_is_often_needed():
     column = pack(from_values([None] * 9 + [127]), narrow=True)
     stored = column.stored_values
     assert isinstance(stored, Packed)
     assert (column.at(9), column.at(-1), column.at(0), len(column), stored._expansions) == (127, 127, None, 10, 0)
-    held = column.values
-    assert held is column.values and (held + 1)[9] == 128
+    held = as_tracekit(column)
+    assert held is as_tracekit(column) and (held + 1)[9] == 128
     del held
     assert stored._latest() is None
-    assert sum(column.values[9] for _ in range(1000)) == 127_000
+    assert sum(as_tracekit(column)[9] for _ in range(1000)) == 127_000
     assert stored._expansions == MAX_EXPANSIONS
     assert replace(column, valid=None).at(9) == 127
 
@@ -126,8 +131,10 @@ def test_only_transient_results_are_released():
     assert calls == ["kept", "dropped", "dropped"]
 
 
-def test_a_change_to_a_packed_column_is_refused_instead_of_lost() -> None:
+def test_a_change_to_a_packed_column_is_never_lost() -> None:
     column = pack(Column(np.arange(100), np.arange(100) == 7), narrow=True)
     with pytest.raises(ValueError, match="read-only"):
-        column.values[7] = 0
+        as_tracekit(column)[7] = 0
     assert column.at(7) == 7
+    column.values[7] = 0
+    assert column.at(7) == as_tracekit(column)[7] == 0

@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.arrow_functions import MatchSubstringOptions, call_function
 from tracekit.base.threads import parallel_map, slices
-from tracekit.trace.packed import Expanding, Packed, expanded, in_runs, indices
+from tracekit.trace.packed import Expanding, Packed, full_array, in_runs, indices
 
 
 @dataclass(frozen=True, eq=False)
@@ -33,6 +33,7 @@ class Column:
     texts: the distinct strings that the codes refer to, as an Arrow array. None for numbers.
 
     The arrays may be stored packed (see `pack`). Each access then takes O(n), unless the caller still holds the array.
+    Code outside tracekit gets an array that stays unpacked, and may change it in place.
     """
 
     values: Expanding[NDArray[Any]] = Expanding()  # noqa: RUF009
@@ -57,7 +58,8 @@ class Column:
     @property
     def present(self) -> Bool:
         """Which rows have a value, shape (n,)."""
-        return np.ones(len(self), np.bool_) if self.stored_valid is None else expanded(self.stored_valid)
+        valid: Bool | None = full_array(self, "stored_valid")
+        return np.ones(len(self), np.bool_) if valid is None else valid
 
     def has(self, rows: Int64) -> Bool:
         """Returns which of the given rows have a value."""
@@ -151,7 +153,8 @@ class ListColumn:
     @property
     def present(self) -> Bool:
         """Which rows have a list, even an empty one, shape (n,)."""
-        return np.ones(len(self), np.bool_) if self.stored_valid is None else expanded(self.stored_valid)
+        valid: Bool | None = full_array(self, "stored_valid")
+        return np.ones(len(self), np.bool_) if valid is None else valid
 
     def at(self, row: int) -> list[Any] | None:
         """Returns a row's list, or None."""

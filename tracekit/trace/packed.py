@@ -4,13 +4,17 @@ Most fields of a protocol are small numbers that few events record. In full they
 
 `Column.values` expands the array for as long as the caller holds it, so take it once, outside any loop. `Column.at`
 reads one cell without expanding anything.
+
+tracekit never changes a column, but its users may. When their code asks for an array, it is expanded for good.
 """
 
 from __future__ import annotations
 
+import sys
 import weakref
 from bisect import bisect_right
 from collections.abc import Callable
+from types import FrameType
 from typing import Any, Generic, TypeVar, cast
 
 import numpy as np
@@ -149,5 +153,30 @@ class Expanding(Generic[T]):
     def __get__(self, instance: object, owner: type | None = None) -> T:
         if instance is None and not self._optional:
             raise AttributeError(self._name)  # This tells `dataclass` that the field has no default.
-        stored: Any = None if instance is None else instance.__dict__[self._name]
-        return stored.expand() if type(stored) is Packed else stored  # type: ignore[return-value]
+        return None if instance is None else full_array(instance, self._name)  # type: ignore[return-value]
+
+
+def full_array(instance: object, name: str) -> Any:
+    """Returns the array that is stored in an attribute, or None. Only the getter of a public attribute may call this.
+
+    If code outside tracekit has called the getter, a writable array takes the place of a packed or read-only one, so
+    that a change takes effect.
+    """
+    stored = instance.__dict__[name]
+    if type(stored) is Packed:
+        array = stored.expand()
+    elif isinstance(stored, np.ndarray) and not stored.flags.writeable:
+        array = stored
+    else:
+        return stored
+    if _is_tracekit(sys._getframe(2)):
+        return array
+    editable = instance.__dict__[name] = array.copy()
+    return editable
+
+
+def _is_tracekit(frame: FrameType) -> bool:
+    """Whether a frame runs tracekit's own code. `dataclasses.replace` reads fields on behalf of its caller."""
+    while frame.f_globals.get("__name__") == "dataclasses" and frame.f_back:
+        frame = frame.f_back
+    return str(frame.f_globals.get("__name__")).startswith("tracekit.")

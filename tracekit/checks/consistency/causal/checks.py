@@ -44,6 +44,8 @@ MAX_SATURATED = 2_000_000
 """Saturation finds the shortest proofs. It describes violations up to this many operations times sessions."""
 NODES_PER_STEP = 8
 """The operations that `Views.fits` visits in one budget step."""
+NO_SATURATION = {"rounds": 0}
+"""The facts of a check of views that a shortcut has decided. JSON results keep the key at every size."""
 
 
 @session_check("consistency.causal", "causal order and overwritten reads (bad patterns of CC)")
@@ -86,14 +88,16 @@ def memory(history: SessionHistory, options: Options) -> SessionFindings:
         anomalies = "CyclicHB", "WriteHBInitRead"
         return _check_each_view(order.chains, order.extra, order.reader, options, certificate, anomalies, words)
 
-    return _try_one_order(history, "causal-views") or _check_causal_order(history, views_of)
+    if findings := _try_one_order(history, "causal-views"):
+        return replace(findings, facts=NO_SATURATION)
+    return _check_causal_order(history, views_of)
 
 
 @session_check("consistency.pram", "saturation of each session's own view")
 def pram(history: SessionHistory, options: Options) -> SessionFindings:
     """Every client sees each other client's writes in the order in which they were issued."""
     if history.execution.derive(has_one_order):
-        return SessionFindings(certificate=omission("views", len(history.sessions)))
+        return SessionFindings(certificate=omission("views", len(history.sessions)), facts=NO_SATURATION)
     chains = history.execution.derive(chains_of)
     words = (
         "no order that preserves each client's program order explains what {who} read",
