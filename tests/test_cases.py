@@ -35,6 +35,7 @@ def test_a_case(case: dict[str, Any], monkeypatch: pytest.MonkeyPatch, capsys: p
     if found:
         codes = [*result["rests_on_codes"], *(code for c in found.values() for code in c["reason_codes"])]
         assert "other" not in codes
+        assert "other" not in result["trace"]["set_aside"]["codes"]
     witnesses = {
         name: [e["event"] for v in check["violations"][:1] for e in v["events"]] for name, check in found.items()
     }

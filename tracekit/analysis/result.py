@@ -15,6 +15,7 @@ from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict, Violation, codes_json
 from tracekit.trace.accounts import Account
 from tracekit.trace.guesses import guesses_among
+from tracekit.trace.skip_codes import count_by_code, skip_code
 
 EXIT_CODES: Mapping[Verdict, int] = {
     Verdict.HOLDS: 0,
@@ -38,6 +39,11 @@ class TraceSummary:
     title: str
     accounts: tuple[Account, ...] = ()
 
+    @property
+    def set_aside_codes(self) -> dict[str, int]:
+        """The numbers of `set_aside_counts`, by the stable code of each reason."""
+        return count_by_code(self.set_aside_counts)
+
     def to_json(self) -> dict[str, Any]:
         """The trace's part of the JSON contract."""
         return {
@@ -50,7 +56,8 @@ class TraceSummary:
             "set_aside": {
                 "count": self.set_aside,
                 "reasons": dict(self.set_aside_counts),
-                "first": [dict(entry) for entry in self.set_aside_first],
+                "codes": self.set_aside_codes,
+                "first": [{**entry, "code": skip_code(entry["reason"])} for entry in self.set_aside_first],
             },
         }
 

@@ -24,6 +24,7 @@ from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.guesses import PASS, VIOLATION, guesses_among, in_every_reading
 from tracekit.trace.run import EXCERPT, Run
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
+from tracekit.trace.skip_codes import count_by_code, skip_code
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -62,7 +63,7 @@ _SKIP_KINDS = {
     IGNORED: SkipKind.IGNORED,
     TORN: SkipKind.TORN,
 }
-"""Stored traces identify a reason by its sentence. When you reword one, keep the old sentence in this table."""
+"""Stored traces identify a reason by its sentence. The sentences therefore never change."""
 
 
 def skip_kind(reason: str) -> SkipKind:
@@ -86,6 +87,11 @@ class SetAside:
     reason: str
     text: str = ""
     field: str | None = None
+
+    @property
+    def code(self) -> str:
+        """The stable code of the reason, such as ``malformed``."""
+        return skip_code(self.reason)
 
 
 @immutable_value
@@ -112,6 +118,11 @@ class SetAsides:
     def count(self) -> int:
         """The number of skipped rows and fields."""
         return sum(self.counts.values())
+
+    @property
+    def codes(self) -> dict[str, int]:
+        """The counts by the stable code of their reason."""
+        return count_by_code(self.counts)
 
     def count_of(self, kind: SkipKind) -> int:
         """Returns how many rows and fields of one kind were skipped."""
