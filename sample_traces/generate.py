@@ -11,14 +11,14 @@ from pathlib import Path
 from recipes import SAMPLES
 from recipes.sample import FOLDER, Sample
 
+from tracekit.analysis.result import RunResult
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
-from tracekit.results import Result
 from tracekit.trace.parquet import read_parquet, to_table, write_parquet
 from tracekit.trace.trace import Trace
 
 
-def entry(sample: Sample, result: Result) -> str:
+def entry(sample: Sample, result: RunResult) -> str:
     """The sample's part of the manifest."""
     lines = ["[[sample]]", f'path = "{sample.name}.parquet"', f"about = {_quoted(sample.about)}"]
     lines += [f"command = {_quoted(sample.command)}"]

@@ -14,14 +14,14 @@ import pytest
 from click.testing import CliRunner
 
 import tracekit
+from tracekit.api.sql import query_source
 from tracekit.cli.main import tracekit_command
-from tracekit.explain.queries import run_query
 
 PAGE = (Path(__file__).parents[3] / "docs/guides/sql.md").read_text()
 
 
 def rows(source: Any, query: str) -> list[tuple[Any, ...]]:
-    with run_query(source, query, {}) as answer:
+    with query_source(source, query, {}) as answer:
         return answer.fetchall()
 
 

@@ -31,7 +31,7 @@ def describe_task(names: Sequence[str], config: Config, horizon: int) -> Task:
         "horizon": horizon,
         "files": {name: hashlib.sha256(contents).hexdigest() for name, contents in files.items()},
     }
-    digest = hashlib.sha256(json.dumps(described, sort_keys=True).encode()).hexdigest()
+    digest = hashlib.sha256(json.dumps(described, sort_keys=True, default=str).encode()).hexdigest()
     return {
         SCHEMA: {"schema": SCHEMA, "logs": logs, "settings": digest},
         state_1.SCHEMA: state_1.describe_task(logs, settings, horizon, files.values()),
