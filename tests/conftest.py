@@ -9,11 +9,13 @@ import os
 from collections.abc import Generator
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
-from hypothesis import HealthCheck, is_hypothesis_test, settings
+from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
+from tests import checkout, selection
 from tests.corpora import CORPORA
 from tests.strategies import EXAMPLES
 
@@ -41,16 +43,34 @@ def forbid_fallback(record: logging.LogRecord) -> bool:
 logging.getLogger("tracekit.kernels").addFilter(forbid_fallback)
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    config.pluginmanager.register(checkout)
+    config.pluginmanager.register(selection)
+
+
 @pytest.fixture
 def in_own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Runs a test in an empty folder."""
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol() -> Generator[None, object, object]:
+    """Hides what earlier tests left from the garbage collector.
+
+    Large and live runs collect garbage after each part, and would otherwise search pytest's objects every time. They
+    end by unfreezing all objects, which would undo this.
+    """
+    gc.collect()
+    gc.freeze()
+    with patch.object(gc, "unfreeze", lambda: None):
+        return (yield)
+
+
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """A search runs comparisons only."""
     if SEARCHING:
-        items[:] = [item for item in items if is_hypothesis_test(getattr(item, "obj", None))]
+        items[:] = [item for item in items if selection.draws_examples(item)]
 
 
 @pytest.hookimpl(wrapper=True)

@@ -42,7 +42,7 @@ def main(folder: Path, tests: list[str]) -> int:
     if code := subprocess.run([*install, *lowest_versions()]).returncode:
         return code
     environment = os.environ | {"PATH": f"{programs}{os.pathsep}{os.environ['PATH']}"}
-    command = [python, "-m", "pytest", "-q", *(tests or QUICK.split())]
+    command = [python, "-m", "pytest", "-q", "-m", "", *(tests or QUICK.split())]
     return subprocess.run(command, cwd=ROOT, env=environment).returncode
 
 

@@ -23,7 +23,7 @@ def main() -> int:
     parser.add_argument("--examples", type=int, default=1000, metavar="N", help="examples of each comparison")
     chosen, others = parser.parse_known_args()
     os.environ[EXAMPLES] = str(chosen.examples)  # read when test files are imported, by every worker
-    return pytest.main(["--timeout", "0", *others])
+    return pytest.main(["--timeout", "0", "-m", "", *others])
 
 
 if __name__ == "__main__":

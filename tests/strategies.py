@@ -13,6 +13,13 @@ from tracekit.trace.trace import Trace
 
 PROCESSES = ("a", "b", "c", "d")
 
+# Building a strategy costs more than drawing from it, so these are built once and not for each event.
+KINDS = st.sampled_from(["internal", "send", "receive"])
+ANY_KINDS = st.sampled_from(["internal", "send", "receive", "receive", "fault"])
+ANY_PROCESSES = st.sampled_from(PROCESSES)
+ANY_MESSAGES = st.none() | st.integers(0, 5)
+ANY_PEERS = st.none() | ANY_PROCESSES
+
 EXAMPLES = "TRACEKIT_EXAMPLES"
 """The environment variable by which `tests.search` says how many examples a comparison takes."""
 
@@ -26,12 +33,12 @@ def examples(usual: int, **more: Any) -> settings:
 def executions(draw: st.DrawFn, max_events: int = 14, max_processes: int = 4) -> list[dict[str, Any]]:
     """Rows of an execution that can have happened: receives come after their sends; messages may be lost,
     duplicated, multicast and reordered. File order is one of its linear extensions."""
-    processes = PROCESSES[: draw(st.integers(1, max_processes))]
+    processes = st.sampled_from(PROCESSES[: draw(st.integers(1, max_processes))])
     rows: list[dict[str, Any]] = []
     sent: list[int] = []
     for _ in range(draw(st.integers(0, max_events))):
-        process = draw(st.sampled_from(processes))
-        kind = draw(st.sampled_from(["internal", "send", "receive"]))
+        process = draw(processes)
+        kind = draw(KINDS)
         if kind == "receive" and sent:
             rows.append({"process": process, "kind": "receive", "message": draw(st.sampled_from(sent))})
         elif kind == "send":
@@ -45,17 +52,16 @@ def executions(draw: st.DrawFn, max_events: int = 14, max_processes: int = 4) ->
 @st.composite
 def recordings(draw: st.DrawFn, max_events: int = 12) -> list[dict[str, Any]]:
     """Rows that anybody may have written: cycles, orphans, ids sent twice, wrong receivers."""
-    kinds = st.sampled_from(["internal", "send", "receive", "receive", "fault"])
     rows = []
     for _ in range(draw(st.integers(0, max_events))):
-        kind = draw(kinds)
+        kind = draw(ANY_KINDS)
         row: dict[str, Any] = {
-            "process": "nemesis" if kind == "fault" else draw(st.sampled_from(PROCESSES)),
+            "process": "nemesis" if kind == "fault" else draw(ANY_PROCESSES),
             "kind": kind,
         }
         if kind in ("send", "receive"):
-            row["message"] = draw(st.none() | st.integers(0, 5))
-            row["peer"] = draw(st.none() | st.sampled_from(PROCESSES))
+            row["message"] = draw(ANY_MESSAGES)
+            row["peer"] = draw(ANY_PEERS)
         rows.append(row)
     return rows
 

@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.selection import Search
 from tests.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.history.operations import (
@@ -229,9 +230,9 @@ def test_an_answer_that_stands_before_its_invocation_is_in_doubt() -> None:
     assert found.problems["completion without invocation"].count == 1
 
 
-def test_pairing_in_turn_agrees_with_the_general_pairing() -> None:
+def test_pairing_in_turn_agrees_with_the_general_pairing(search: Search) -> None:
     draw, taken = random.Random(0), 0
-    for _ in range(1500):
+    for _ in search.trials(1500):
         rows, numbered = [], draw.random() < 0.5
         for number in range(draw.randint(0, 5)):
             call = row(draw.choice(["a", "b", "nemesis"]), "invoke", key=draw.randint(0, 1))
@@ -249,4 +250,5 @@ def test_pairing_in_turn_agrees_with_the_general_pairing() -> None:
             *arrays, problems = _pair(trace, ProgramOrder.of(trace))
             assert [array.tolist() for array in fast[:3]] == [array.tolist() for array in arrays] and not problems, rows
             taken += 1
-    assert 500 < taken < 1300
+    if search.is_full:
+        assert 500 < taken < 1300

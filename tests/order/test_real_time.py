@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 
 import tracekit
+from tests.selection import Search
 from tracekit.execution import Execution, Options
 from tracekit.order.real_time import Basis, compare_clocks
 from tracekit.results import CheckResult, Verdict
@@ -81,9 +82,9 @@ def test_a_proof_may_pass_through_a_server(at_server: tuple[Any, Any], received:
     assert basis(events, ["c1", "c2"]) is expected
 
 
-def test_refuted_exactly_if_an_effect_is_stamped_before_its_cause() -> None:
+def test_refuted_exactly_if_an_effect_is_stamped_before_its_cause(search: Search) -> None:
     seen = set()
-    for seed in range(200):
+    for seed in search.trials(200):
         rng, names = random.Random(seed), ["c1", "c2", "s1", "s2"]
         offset = {name: rng.choice([0, 0, 30, 60]) for name in names}
         events = [{"process": name, "kind": "internal", "time_ns": offset[name]} for name in names]
@@ -95,7 +96,8 @@ def test_refuted_exactly_if_an_effect_is_stamped_before_its_cause() -> None:
         refuted = any(order.precedes(a, b) for a in rows for b in rows if events[b]["time_ns"] < events[a]["time_ns"])
         assert (basis(events, names[:2]) is Basis.REFUTED) == refuted, seed
         seen.add(refuted)
-    assert seen == {True, False}
+    if search.is_full:
+        assert seen == {True, False}
 
 
 def test_a_history_without_messages_never_builds_happens_before() -> None:
@@ -190,8 +192,8 @@ def run_with_wrong_clocks(rng: random.Random, model: str) -> list[Event]:
 
 
 @pytest.mark.parametrize("model", ["register", "queue"])
-def test_a_correct_run_is_never_violated_by_wrong_clocks(model: str) -> None:
-    for seed in range(40):
+def test_a_correct_run_is_never_violated_by_wrong_clocks(model: str, search: Search) -> None:
+    for seed in search.trials(40):
         events = run_with_wrong_clocks(random.Random(seed), model)
         if {"ahead", "behind"} <= {event["process"] for event in events if "f" in event}:
             assert judge("consistency.linearizable", events, model=model).verdict is not Verdict.VIOLATED, seed

@@ -8,6 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+import numpy as np
+import pyarrow as pa
+
 from tracekit.trace.parquet import to_table
 from tracekit.trace.trace import Trace
 
@@ -15,7 +18,17 @@ from tracekit.trace.trace import Trace
 def rows_of(trace: Trace) -> list[dict[str, Any]]:
     """Every row as a dictionary, absent fields left out."""
     table = to_table(trace)
-    return [{k: v for k, v in row.items() if v is not None} for row in table.to_pylist()]
+    rows: list[dict[str, Any]] = [{} for _ in range(table.num_rows)]
+    for name, column in zip(table.column_names, table.columns, strict=True):
+        present = np.flatnonzero(column.is_valid().to_numpy()).tolist()
+        for row, value in zip(present, values_of(column.drop_null()), strict=True):
+            rows[row][name] = value
+    return rows
+
+
+def values_of(column: pa.ChunkedArray) -> list[Any]:
+    """Gives what `to_pylist` gives, several times faster."""
+    return column.to_pylist() if pa.types.is_nested(column.type) else column.to_numpy().tolist()
 
 
 class Replay:

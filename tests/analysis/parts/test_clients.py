@@ -39,18 +39,19 @@ def busy(key, first, count):
 
 
 @pytest.mark.parametrize("kind", [ByColumn, InTime])
-def test_random_histories_get_the_whole_verdict(kind, monkeypatch):
+def test_random_histories_get_the_whole_verdict(kind, monkeypatch, search):
     use_only(monkeypatch, kind)
     total, verdicts = Counter(), Counter()
-    for seed in range(60):
+    for seed in search.trials(60):
         trace = history(seed, 70, initial=None, **({"keys": 6} if kind is ByColumn else {}))
         horizon = random.Random(seed).choice([0, 10, 40])
         pairs = compare(trace, random_rows(trace, seed, (2, 8)), horizon, check=(LINEARIZABLE,), budget=1)
         assert pairs[0].cuts == ["by key" if kind is ByColumn else "by time"]
         total += outcomes(pairs)
         verdicts[pairs[0].merged.verdict] += 1
-    assert total["equal"] >= 0.97 * total.total()
-    assert verdicts[Verdict.VIOLATED] >= 5 and verdicts[Verdict.HOLDS] >= 30
+    if search.is_full:
+        assert total["equal"] >= 0.97 * total.total()
+        assert verdicts[Verdict.VIOLATED] >= 5 and verdicts[Verdict.HOLDS] >= 30
 
 
 @pytest.mark.parametrize("seed", range(6))

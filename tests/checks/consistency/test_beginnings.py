@@ -17,6 +17,7 @@ from tests.oracle.causal import Op as Step
 from tests.oracle.causal import is_cc
 from tests.oracle.linearizability import Op, linearizable, linearizable_object
 from tests.oracle.objects import OBJECTS
+from tests.selection import Search
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.execution import Options
@@ -38,9 +39,9 @@ def registers(rng: random.Random) -> list[Op]:
     return ops
 
 
-def test_a_register_begins_as_declared_or_with_whatever_fits() -> None:
+def test_a_register_begins_as_declared_or_with_whatever_fits(search: Search) -> None:
     rng, seen = random.Random(12), {True: 0, False: 0}
-    for _ in range(120):
+    for _ in search.trials(120):
         ops = registers(rng)
         if not relevant(ops):
             continue
@@ -57,7 +58,8 @@ def test_a_register_begins_as_declared_or_with_whatever_fits() -> None:
             alarms = [name for name, found in every(trace_of(ops, clock="index")).items() if found.violations]
             assert not alarms, (ops, alarms)
         seen[fits] += 1
-    assert min(seen.values()) > 20
+    if search.is_full:
+        assert min(seen.values()) > 20
 
 
 BEGINNINGS: dict[str, tuple[str, Any, list[Any]]] = {
@@ -72,10 +74,10 @@ BEGINNINGS: dict[str, tuple[str, Any, list[Any]]] = {
 
 
 @pytest.mark.parametrize("model", BEGINNINGS)
-def test_an_object_begins_as_declared_or_with_whatever_fits(model: str) -> None:
+def test_an_object_begins_as_declared_or_with_whatever_fits(model: str, search: Search) -> None:
     rng, (text, state, every), (_, after) = random.Random(13), BEGINNINGS[model], OBJECTS[model]
     seen = {True: 0, False: 0}
-    for _ in range(60):
+    for _ in search.trials(60):
         ops = object_history(model, rng, most=5)
         if not relevant(ops):
             continue
@@ -88,7 +90,8 @@ def test_an_object_begins_as_declared_or_with_whatever_fits(model: str) -> None:
         anyhow = by_definition(judge(trace_of(ops, clock="index"), f"{model}:initial=any")) is Verdict.HOLDS
         fits = any(linearizable_object(ops, state, after) for state in every)
         assert anyhow == fits if model != "queue" else anyhow or not fits, (ops, anyhow)
-    assert min(seen.values()) > 3
+    if search.is_full:
+        assert min(seen.values()) > 3
 
 
 def every(trace: Any, model: str | None = None) -> dict[str, CheckResult]:
@@ -143,10 +146,10 @@ def test_what_an_object_cannot_begin_with_is_refused(model: str) -> None:
         judge(trace_of(ZERO), model)
 
 
-def test_what_sessions_read_first_is_no_alarm_and_nothing_else_is_excused() -> None:
+def test_what_sessions_read_first_is_no_alarm_and_nothing_else_is_excused(search: Search) -> None:
     """Against causal consistency by its axioms, for each value that each key may have begun with."""
     rng, seen = random.Random(5), {Verdict.VIOLATED: 0, Verdict.HOLDS: 0, Verdict.UNKNOWN: 0}
-    for _ in range(100):
+    for _ in search.trials(100):
         sessions: list[list[Step]] = [[], [], []]
         for number in range(rng.randint(2, 6)):
             f, value = rng.choice((("w", number), ("r", rng.choice((None, 50, 51, *range(number))))))
@@ -165,7 +168,8 @@ def test_what_sessions_read_first_is_no_alarm_and_nothing_else_is_excused() -> N
         )
         assert found.verdict is Verdict.UNKNOWN or (found.verdict is Verdict.HOLDS) == fits, (sessions, found)
         seen[found.verdict] += 1
-    assert min(seen.values()) > 5
+    if search.is_full:
+        assert min(seen.values()) > 5
 
 
 def begun(step: Step, x: int | None, y: int | None) -> Step:

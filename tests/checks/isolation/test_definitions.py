@@ -9,17 +9,19 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.checks.isolation.histories import EXACT, WORKLOADS, compare, drawn
+from tests.selection import Search
 from tests.strategies import examples
 
 
 @pytest.mark.parametrize("workload", WORKLOADS)
-def test_levels_agree_with_their_definitions(workload: str) -> None:
+def test_levels_agree_with_their_definitions(workload: str, search: Search) -> None:
     violated = []
 
-    @examples(200 if workload in EXACT else 60)
+    @examples(len(search.trials(200 if workload in EXACT else 60)))
     @given(st.integers(0, 2**32))
     def agree(seed: int) -> None:
         violated.append(bool(compare(drawn(Random(seed), workload), workload)["strict-serializable"].violations))
 
     agree()
-    assert 0 < sum(violated) < len(violated)
+    if search.is_full:
+        assert 0 < sum(violated) < len(violated)

@@ -10,6 +10,7 @@ import pytest
 
 from tests.checks.paxos.machine import trace_of
 from tests.checks.smr.test_oracle import SMR, copies, results
+from tests.selection import Search
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict
@@ -189,9 +190,9 @@ def test_of_which_machine_an_event_is_must_be_said_everywhere_or_nowhere() -> No
     assert "and others, such as b:0, do not" in found.reasons[0]
 
 
-def test_machines_apart_are_the_same_as_one_at_a_time() -> None:
+def test_machines_apart_are_the_same_as_one_at_a_time(search: Search) -> None:
     """Two histories in one trace, as two machines of the same processes, have the violations of both."""
-    for seed in range(60):
+    for seed in search.trials(60):
         one, other = (copies(s, mistakes=True) for s in (seed, seed + 1000))
         # What a restart begins with is said by the machine's own event; the process's is one for both.
         merged = [r | {"smr.machine": m} for rows, m in ((one, "x"), (other, "y")) for r in rows]

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 
 from tests.checks.snapshot.executions import Colored, Marked, execution, trace
 from tests.oracle import snapshot as oracle
+from tests.selection import Search
 from tests.strategies import examples
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
@@ -90,10 +91,10 @@ def test_every_anomaly_occurs_and_is_described(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", ALGORITHMS)
-def test_certificates_are_linearizations_through_the_recorded_state(name: str) -> None:
+def test_certificates_are_linearizations_through_the_recorded_state(name: str, search: Search) -> None:
     """Replayed message by message: a message is received after it was sent, and every process keeps its order."""
     proved = 0
-    for seed in range(250):
+    for seed in search.trials(250):
         kind, _ = ALGORITHMS[name]
         rows, names, ended = execution(kind, seed)
         recorded = trace(rows, names, ended)
@@ -120,4 +121,5 @@ def test_certificates_are_linearizations_through_the_recorded_state(name: str) -
                 if row["kind"] == "receive":
                     sent = [i for i, r in enumerate(order) if r["kind"] == "send" and r["message"] == row["message"]]
                     assert not sent or sent[0] < place
-    assert proved > 50
+    if search.is_full:
+        assert proved > 50

@@ -7,6 +7,7 @@ from itertools import product
 from pathlib import Path
 
 from tests.oracle.linearizability import Op, linearizable
+from tests.selection import Search
 from tracekit.analysis.whole import analyze
 from tracekit.mappings.mapped import read_mapped
 from tracekit.results import CheckResult
@@ -46,9 +47,9 @@ def by_definition(rows: list[Row]) -> str:
     return "holds" if all(answers) else "unknown" if any(answers) else "violated"
 
 
-def test_a_verdict_is_that_of_all_possible_starts(tmp_path: Path) -> None:
+def test_a_verdict_is_that_of_all_possible_starts(tmp_path: Path, search: Search) -> None:
     rng, seen = random.Random(1), set()
-    for _ in range(60):
+    for _ in search.trials(60):
         writes = rng.sample(range(1, 6), 2)
         calls = [
             ("write", k) if k in writes else ("read", rng.choice([0, *(w for w in writes if w < k + 2)]))
@@ -57,7 +58,8 @@ def test_a_verdict_is_that_of_all_possible_starts(tmp_path: Path) -> None:
         rows = [(rng.choice("abc"), f, value, end) for end, (f, value) in enumerate(calls, 1)]
         seen.add(verdict := by_definition(rows))
         assert judged(tmp_path, rows).verdict == verdict, rows
-    assert len(seen) == 3
+    if search.is_full:
+        assert len(seen) == 3
 
 
 def test_a_call_may_begin_in_the_second_of_the_previous_answer(tmp_path: Path) -> None:

@@ -10,6 +10,7 @@ import pytest
 
 from tests.checks.consistency.histories import cells_of_ops, trace_of
 from tests.oracle.linearizability import Op, explains, linearizable
+from tests.selection import Search
 from tracekit.checks.consistency.linearizability import appends as chains
 from tracekit.checks.consistency.linearizability.check import linearizable as check
 from tracekit.checks.consistency.linearizability.search import exhaustive
@@ -84,9 +85,9 @@ def damage(rng: random.Random, ops: list[Op], since: int = 0) -> list[Op]:
 
 
 @pytest.mark.parametrize("pieces", PIECES)
-def test_chains_agree_with_the_definition(pieces: str) -> None:
+def test_chains_agree_with_the_definition(pieces: str, search: Search) -> None:
     rng, decided = random.Random(pieces), 0
-    for _ in range(150):
+    for _ in search.trials(150):
         ops = store(rng, rng.randint(3, 8), pieces, rng.choice((0, 1, 3)))
         ops = damage(rng, ops) if rng.random() < 0.6 else ops
         subhistories = cells_of_ops(ops, "kv")
@@ -99,7 +100,8 @@ def test_chains_agree_with_the_definition(pieces: str) -> None:
         history = subhistories.history
         assert explains([ops[int(history.client(operation)[1:])] for operation in findings.orders[0]], kv=True), ops
         decided += 1
-    assert decided > 40
+    if search.is_full:
+        assert decided > 40
 
 
 @pytest.mark.parametrize("pieces", PIECES)

@@ -17,6 +17,7 @@ from tests.checks.consistency.many import judged, wrong_object
 from tests.corpora import corpus, manifest
 from tests.oracle.linearizability import Op, linearizable_object
 from tests.oracle.objects import OBJECTS
+from tests.selection import Search
 from tests.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.checks.consistency.linearizability.containers import distinct
@@ -234,9 +235,9 @@ def powers(members: list[int]) -> list[tuple[int, ...]]:
     return [tuple(m for place, m in enumerate(members) if bits >> place & 1) for bits in range(2 ** len(members))]
 
 
-def test_sets_that_only_grow() -> None:
+def test_sets_that_only_grow(search: Search) -> None:
     rng, seen, (_, after) = random.Random(15), {True: 0, False: 0}, OBJECTS["set"]
-    for _ in range(200):
+    for _ in search.trials(200):
         ops = growing(rng)
         if not any(op.f == "read" for op in ops):
             continue
@@ -247,4 +248,5 @@ def test_sets_that_only_grow() -> None:
             assert (found.verdict is Verdict.HOLDS) == holds, (ops, initial, found)
             assert found.method.startswith("reads by size")
             seen[holds] += 1
-    assert min(seen.values()) > 50
+    if search.is_full:
+        assert min(seen.values()) > 50

@@ -12,6 +12,7 @@ from tests.checks.consistency.histories import OBJECT_CALLS, cells_of_ops, objec
 from tests.checks.consistency.many import FAMILIES, draw, judged
 from tests.oracle.linearizability import Op, apply, linearizable, linearizable_object, precedes
 from tests.oracle.objects import OBJECTS
+from tests.selection import Search
 from tracekit.checks.consistency.linearizability.search.core import core_of
 from tracekit.checks.consistency.linearizability.search.sweep import MEMORY, Stuck, Sweep
 from tracekit.execution import Budget
@@ -66,22 +67,24 @@ def judge_core(ops: list[Op], model: str, holds: Any) -> bool:
 
 
 @pytest.mark.parametrize("model", OBJECT_CALLS)
-def test_cores_of_objects_are_minimal(model: str) -> None:
+def test_cores_of_objects_are_minimal(model: str, search: Search) -> None:
     rng, seen = random.Random(7), 0
     start, after = OBJECTS[model]
-    for _ in range(150):
+    for _ in search.trials(150):
         ops = object_history(model, rng, most=6)
         seen += judge_core(ops, model, lambda ops: linearizable_object(ops, start, after))
-    assert seen > 5  # containers of values that go in once are judged by another method, which has its own
+    if search.is_full:
+        assert seen > 5  # containers of values that go in once are judged by another method, which has its own
 
 
 @pytest.mark.parametrize("family", [f for f in FAMILIES if not f.unique and "asserts" not in f.model], ids=str)
-def test_cores_of_cells_are_minimal(family: Any) -> None:
+def test_cores_of_cells_are_minimal(family: Any, search: Search) -> None:
     rng, seen = random.Random(8), 0
-    for _ in range(150):
+    for _ in search.trials(150):
         ops = [op for op in draw(family, rng) if op.start is not None]
         seen += bool(ops) and judge_core(ops, family.model, lambda ops: linearizable(ops, **family.oracle))
-    assert seen > 10
+    if search.is_full:
+        assert seen > 10
 
 
 def reachable(states: set[Any], ops: list[Op], certain: set[int]) -> set[Any]:
@@ -102,9 +105,9 @@ def reachable(states: set[Any], ops: list[Op], certain: set[int]) -> set[Any]:
     return found
 
 
-def test_states_before_a_cut_are_all_that_are_possible_and_break() -> None:
+def test_states_before_a_cut_are_all_that_are_possible_and_break(search: Search) -> None:
     rng, seen, cuts = random.Random(9), 0, 0
-    for _ in range(250):
+    for _ in search.trials(250):
         ops = [op for op in draw(FAMILIES[3], rng) if op.start is not None and op.outcome != "fail"]
         ops = [op for op in ops if op.f != "read" or op.outcome == "ok"]
         ops = [op if op.outcome == "ok" else replace(op, end=None) for op in ops]
@@ -140,12 +143,13 @@ def test_states_before_a_cut_are_all_that_are_possible_and_break() -> None:
             assert len(prefix) >= core.completed
             if all((op.end or 0) < began for op in prefix) and not loose:
                 assert reachable({None}, prefix, set(range(len(prefix)))) <= states
-    assert seen > 100 and cuts > 20
+    if search.is_full:
+        assert seen > 100 and cuts > 20
 
 
-def test_the_moment_at_which_a_register_broke_is_the_earliest() -> None:
+def test_the_moment_at_which_a_register_broke_is_the_earliest(search: Search) -> None:
     rng, seen = random.Random(10), 0
-    for _ in range(200):
+    for _ in search.trials(200):
         ops = [op for op in draw(FAMILIES[2], rng) if op.start is not None]
         found = judged(ops, "register") if ops else None
         if found is None or found.verdict is not Verdict.VIOLATED:
@@ -162,4 +166,5 @@ def test_the_moment_at_which_a_register_broke_is_the_earliest() -> None:
             ]
             assert linearizable(until) == (moment < first), (ops, moment, first)
         seen += 1
-    assert seen > 100
+    if search.is_full:
+        assert seen > 100

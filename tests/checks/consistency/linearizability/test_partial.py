@@ -10,6 +10,7 @@ import pytest
 from tests.checks.consistency.histories import cells_of_ops, object_history, text
 from tests.checks.consistency.linearizability.test_linearizable import judge
 from tests.oracle.linearizability import Op
+from tests.selection import Search
 from tracekit.checks.consistency.linearizability.search import exhaustive, sweep
 from tracekit.checks.consistency.subhistories import Subhistories
 from tracekit.execution import Budget
@@ -72,9 +73,9 @@ def crowded(rng: random.Random) -> list[Op]:
 
 @pytest.mark.parametrize("model", ["cas-register", "counter", "set", "log", "stack"])
 @pytest.mark.usefixtures("one_step_at_a_time")
-def test_what_was_got_through_has_that_linearization(model: str) -> None:
+def test_what_was_got_through_has_that_linearization(model: str, search: Search) -> None:
     rng, seen = random.Random(4), 0
-    for _ in range(150):
+    for _ in search.trials(150):
         ops = crowded(rng) if model == "cas-register" else object_history(model, rng, most=8)
         subhistories = cells_of_ops(ops, model)
         for left in exhaustive.decide(subhistories, Asked(rng.randint(1, 12))).undecided.values():
@@ -88,7 +89,8 @@ def test_what_was_got_through_has_that_linearization(model: str) -> None:
             for entry in order:
                 states = {after for state in states for after in follows(subhistories, state, entry)}
             assert states, (ops, order)
-    assert seen > 50
+    if search.is_full:
+        assert seen > 50
 
 
 def test_it_is_told() -> None:

@@ -12,6 +12,7 @@ from tests.checks.consistency.histories import cells_of_ops, object_history, tra
 from tests.checks.consistency.many import judged
 from tests.oracle.linearizability import Op, linearizable_object
 from tests.oracle.objects import OBJECTS
+from tests.selection import Search
 from tracekit.checks.consistency.findings import Broken, Undecided
 from tracekit.checks.consistency.linearizability.repeated import queues, stacks
 from tracekit.execution import Budget
@@ -20,11 +21,11 @@ from tracekit.results import Verdict
 
 @pytest.mark.parametrize(("model", "sweep"), [("queue", queues.Queue), ("stack", stacks.Stack)])
 def test_they_are_judged_as_they_are_defined(
-    model: str, sweep: Any, histories: int = 1500, seed: int = 3, most: int = 8
+    model: str, sweep: Any, search: Search, histories: int = 1500, seed: int = 3, most: int = 8
 ) -> None:
     rng, held, broken = random.Random(seed), 0, 0
     start, after = OBJECTS[model]
-    for _ in range(histories):
+    for _ in search.trials(histories):
         ops = object_history(model, rng, most=most)
         if rng.random() < 0.5:  # without peeks and operations that found nothing, more histories hold
             ops = [op for op in ops if op.f != "peek"]
@@ -34,7 +35,8 @@ def test_they_are_judged_as_they_are_defined(
         expected = linearizable_object(ops, start, after)
         assert (found is None) == expected, "\n".join(map(str, ops))
         held, broken = held + expected, broken + isinstance(found, Broken)
-    assert min(held, broken) > histories // 20
+    if search.is_full:
+        assert min(held, broken) > histories // 20
 
 
 def pairs(n: int, *, wrong: bool) -> list[Op]:

@@ -11,6 +11,7 @@ import pytest
 from tests.checks.consistency.histories import by_definition, empty, text
 from tests.checks.consistency.linearizability.test_skew import register
 from tests.oracle.linearizability import Op, explains_object, linearizable_object, precedes
+from tests.selection import Search
 from tracekit.checks.consistency.linearizability.check import linearizable as check
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Verdict
@@ -90,9 +91,9 @@ def wanted(ops: list[Numbered]) -> bool:
     return bool(answered) and any(op.argument is not None for op in ops) | any(bool(op.answer) for op in answered)
 
 
-def test_a_hint_changes_no_verdict_and_its_certificates_are_orders() -> None:
+def test_a_hint_changes_no_verdict_and_its_certificates_are_orders(search: Search) -> None:
     rng, seen, used, against = random.Random(3), {Verdict.HOLDS: 0, Verdict.VIOLATED: 0}, 0, 0
-    for _ in range(1000):
+    for _ in search.trials(1000):
         ops = history(rng)
         if not wanted(ops):
             continue
@@ -106,12 +107,13 @@ def test_a_hint_changes_no_verdict_and_its_certificates_are_orders() -> None:
             [entry] = found.certificate["keys"]
             order = [ops[int(event.partition(":")[0][1:])] for event in entry["order"]]
             assert explains_object(order, None, register)
-    assert min(seen.values()) > 100 and used > 200 and against > 50
+    if search.is_full:
+        assert min(seen.values()) > 100 and used > 200 and against > 50
 
 
-def test_asserted_it_is_part_of_the_definition() -> None:
+def test_asserted_it_is_part_of_the_definition(search: Search) -> None:
     rng, seen, left = random.Random(4), {Verdict.HOLDS: 0, Verdict.VIOLATED: 0, Verdict.UNKNOWN: 0}, 0
-    for _ in range(1000):
+    for _ in search.trials(1000):
         ops = history(rng)
         if not wanted(ops):
             continue
@@ -121,7 +123,8 @@ def test_asserted_it_is_part_of_the_definition() -> None:
         if found.verdict is not Verdict.UNKNOWN:
             expected = linearizable_object(ops, None, register, in_order)
             assert (found.verdict is Verdict.HOLDS) == expected, (ops, found)
-    assert seen[Verdict.HOLDS] > 100 and seen[Verdict.VIOLATED] > 100 and left < 500, seen
+    if search.is_full:
+        assert seen[Verdict.HOLDS] > 100 and seen[Verdict.VIOLATED] > 100 and left < 500, seen
 
 
 def test_what_contradicts_the_revisions_is_named() -> None:

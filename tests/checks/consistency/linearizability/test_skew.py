@@ -11,6 +11,7 @@ import pytest
 from tests.checks.consistency.histories import ANSWERED, by_definition, empty, text
 from tests.oracle.linearizability import Op, linearizable_object
 from tests.oracle.objects import OBJECTS
+from tests.selection import Search
 from tracekit.checks.consistency.linearizability.check import linearizable as check
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Verdict
@@ -102,12 +103,12 @@ CASES = [
 
 @pytest.mark.parametrize(("model", "unique", "functions", "values", "definition"), CASES, ids=lambda c: str(c)[:12])
 def test_the_verdict_under_a_skew_is_that_of_the_definition(
-    model: str, unique: bool, functions: tuple[str, ...], values: tuple[int, ...], definition: Any
+    model: str, unique: bool, functions: tuple[str, ...], values: tuple[int, ...], definition: Any, search: Search
 ) -> None:
     rng = random.Random(11)
     seen = {Verdict.HOLDS: 0, Verdict.VIOLATED: 0}
     excused = 0
-    for _ in range(200):
+    for _ in search.trials(200):
         calls = history(rng, unique, functions, values)
         answered = [c for c in calls if c.outcome == "ok"]
         values_told = [c.argument for c in calls] + [c.answer for c in answered]
@@ -134,7 +135,8 @@ def test_the_verdict_under_a_skew_is_that_of_the_definition(
                 else:
                     assert linearizable_object(calls, start, after, precedes(smallest))
                     assert not linearizable_object(calls, start, after, precedes(smallest - 1))
-    assert min(seen.values()) > 20 and excused > 2
+    if search.is_full:
+        assert min(seen.values()) > 20 and excused > 2
 
 
 def test_program_order_is_exact_however_large_the_skew() -> None:
