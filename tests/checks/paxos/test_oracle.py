@@ -154,6 +154,19 @@ def test_definitions_on_nonsense(rows: list[Row]) -> None:
         assert (result.violations_total, result.verdict) == (named[name].violations_total, named[name].verdict)
 
 
+def test_a_log_must_continue_past_the_first_use_of_a_value_even_by_an_unknown_proposer() -> None:
+    init = {"kind": "internal", "name": "paxos.init", "paxos.acceptors": ["a", "c"]}
+    accept = {"name": "paxos.accept", "paxos.ballot": 0, "paxos.value": "z", "paxos.instance": 1}
+    starts = [{"process": "a", **init}, {"process": "c", **init}]
+    anonymous = {"process": "a", "kind": "internal", **accept}
+    proposer = [
+        {"process": "c", "kind": "internal", "name": "paxos.submit", "paxos.value": "x", "paxos.instance": 1},
+        {"process": "c", "kind": "send", "message": 1, **accept},
+    ]
+    assert compare([*starts, *proposer], ["a", "c"])["paxos.validity"].verdict is Verdict.VIOLATED
+    assert compare([*starts, anonymous, *proposer], ["a", "c"])["paxos.validity"].verdict is Verdict.UNKNOWN
+
+
 @pytest.mark.parametrize("values", ["xy", "yx"])
 def test_who_accepts_two_values_under_one_ballot_leaves_neither_to_the_next(values: str) -> None:
     step = {"process": "a", "kind": "internal", "paxos.instance": 1}
@@ -226,6 +239,7 @@ def test_compiled_kernels_say_the_same() -> None:
         assert results(replace(trace)) == interpreted
 
 
+@pytest.mark.slow
 def test_the_machine_breaks_every_rule() -> None:
     """The comparison means nothing for a property that the drawn runs never break."""
     broken: Counter[str] = Counter()
