@@ -62,6 +62,7 @@ CLOCKS = [
 ]
 
 
+@pytest.mark.slow
 def test_histories_in_every_form_against_the_definition() -> None:
     draw, seen = random.Random(1), set()
     for clock in CLOCKS * 5:

@@ -21,6 +21,7 @@ def small(name, folder, size=SMALL):
     return record(name, folder, size / usual)
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     "line", [line for line in LINES if line.recording not in ("", SAMPLE)], ids=lambda line: line.work
 )
@@ -33,6 +34,7 @@ def test_every_line_has_the_verdict_that_the_table_expects(line, tmp_path, monke
     assert ended.value.code == line.exit_code
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("format", ["edn", "jsonl", "csv", "pairs", "sentences", "nested"])
 def test_every_format_holds_the_same_violation(format, tmp_path):
     path = small(f"register-1000-broken.{format}", tmp_path, 30_000)
@@ -42,6 +44,7 @@ def test_every_format_holds_the_same_violation(format, tmp_path):
     assert analyze(trace, check="consistency.linearizable").exit_code == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "exit_code"), [("register-1.pairs", 0), ("register-1000-broken.pairs", 1)])
 def test_a_log_with_pairs_needs_no_mapping(name, exit_code, tmp_path):
     assert analyze(read_trace(small(name, tmp_path, 30_000 if exit_code else 200), "infer")).exit_code == exit_code
@@ -55,6 +58,7 @@ def test_peers_get_valid_histories(name, asked, tmp_path):
     assert analyze(small(name, tmp_path), **asked)
 
 
+@pytest.mark.slow
 def test_the_causal_store_has_overlapping_calls_and_is_not_linearizable(tmp_path):
     history = WORKLOADS["causal-100"][0](20_000)
     assert (history.schedule.start[1:] < history.schedule.end[:-1]).mean() > 0.9
@@ -62,6 +66,7 @@ def test_the_causal_store_has_overlapping_calls_and_is_not_linearizable(tmp_path
     assert analyze(tmp_path / "run.parquet", check="consistency.linearizable").exit_code == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("peer", "shown"),
     [("true", " MB "), ("false", "ended with 1 instead of 0"), ("sh -c 'kill -9 $$'", "with -9"), ("", "is not set")],
@@ -75,6 +80,7 @@ def test_a_line_beside_a_peer(tmp_path, monkeypatch, peer, shown):
     assert " MB" in ours and shown in theirs
 
 
+@pytest.mark.slow
 def test_the_long_raft_run_is_the_simulated_one_and_can_be_broken(tmp_path):
     raft.healthy(tmp_path / "long.parquet", 60, rows=500)
     raft.plant_violation(tmp_path / "long.parquet", tmp_path / "broken.parquet")
@@ -85,6 +91,7 @@ def test_the_long_raft_run_is_the_simulated_one_and_can_be_broken(tmp_path):
     assert sum(one != other for one, other in zip(long, broken, strict=True)) == 1
 
 
+@pytest.mark.slow
 def test_the_long_history_has_one_stale_read_across_its_stretches(tmp_path, monkeypatch):
     monkeypatch.setattr("benchmarks.registers.STRETCH", 30_000)
     cost, result = large.measure(small("register-large-broken.parquet", tmp_path, 90_000), "--max-memory 2GB")

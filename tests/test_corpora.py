@@ -23,6 +23,8 @@ from tracekit.trace.join import join
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[1]
 MODELS = {
     "cas-register (initial value absent, read as nil)": "cas-register",

@@ -8,7 +8,11 @@ import sysconfig
 import venv
 from pathlib import Path
 
+import pytest
+
 from tests.installed import build_wheel, check
+
+pytestmark = pytest.mark.slow
 
 
 def test_the_wheel_runs_the_main_job_the_samples_and_the_pages(tmp_path: Path) -> None:

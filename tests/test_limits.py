@@ -96,6 +96,7 @@ LATE_READ = [
 
 
 class TestExpansion:
+    @pytest.mark.slow
     @pytest.mark.parametrize("pack", [zstd, bz2.compress])
     def test_one_byte_past_the_limit(self, pack: Callable[[bytes], bytes]) -> None:
         save({"log": pack(STALE) + repeated(pack, SMALL + 1 - len(STALE), b" ", 1 << 22)})
@@ -108,10 +109,12 @@ class TestExpansion:
         with pytest.raises(TracekitError, match="TK117"):
             limit_expansion(MAX_RATIO * MB + 1, MB, "log")
 
+    @pytest.mark.slow
     def test_whatever_gzip_can_do_is_read(self) -> None:
         save({"log": repeated(gzip.compress, SMALL + MB)})
         assert Path("log").stat().st_size * 1000 < len(text.read_binary(Path("log")))
 
+    @pytest.mark.slow
     def test_spans_which_are_streamed(self) -> None:
         request = json.dumps(spans.otlp([spans.span(1, "server", 1, 2)])).encode() + b"\n"
         save({"spans": zstd(request) + repeated(zstd, SMALL + 1 - len(request), b" ")})
@@ -134,6 +137,7 @@ class TestExpansion:
                 archive.addfile(link)
         assert_refused(capped("analyze logs.tar.xz"), "TK117", "compression ratio")
 
+    @pytest.mark.slow
     def test_two_layers_share_one_limit(self) -> None:
         inner = repeated(zstd, SMALL // 8)
         save({"logs.tar.zst": zstd(tar({f"{number}.zst": inner for number in range(9)}))})
@@ -141,6 +145,7 @@ class TestExpansion:
         save({"logs.tar.zst": zstd(tar({f"{number}.jsonl.gz": gzip.compress(STALE) for number in range(40)}))})
         assert run("analyze logs.tar.zst/0.jsonl.gz")[0] == 1
 
+    @pytest.mark.slow
     @pytest.mark.parametrize(("declared", "code"), [(SMALL + 1, "TK117"), (10, "TK202")])
     def test_a_zip_file_whatever_size_it_declares(self, declared: int, code: str) -> None:
         with zipfile.ZipFile(buffer := io.BytesIO(), "w") as archive:
@@ -159,14 +164,17 @@ class TestExpansion:
             archive.writestr("empty", b"")
         assert len(read_trace("logs.zip/run.jsonl", "tracekit-jsonl")) == 6
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("pack", [gzip.compress, lzma.compress])
     def test_half_of_the_memory(self, pack: Callable[[bytes], bytes]) -> None:
         save({"log": pack(b"b get 1\n") + repeated(pack, 200 * MB, b"\n", 1 << 22), "calls.toml": CALLS})
         assert_refused(capped("convert log --from calls.toml -o out.parquet", machine=400 * MB), "TK114", "half of")
 
+    @pytest.mark.slow
     def test_half_of_the_memory_from_a_pipe(self) -> None:
         assert_refused(capped("analyze -", machine=400 * MB, given=bytes(200 * MB + 1)), "TK114", "half of")
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("inner", [gzip.compress(STALE), tar({"run.jsonl": STALE})], ids=["gzip", "tar"])
     def test_a_container_in_a_container_is_not_skipped(self, inner: bytes) -> None:
         save({"runs.tar": tar({"good.jsonl": FRESH, "other": gzip.compress(inner)})})
@@ -181,12 +189,14 @@ def bzip2_of_zeros() -> bytes:
 
 
 class TestArchives:
+    @pytest.mark.slow
     def test_entries(self) -> None:
         folder = tarfile.TarInfo("folder")
         folder.type = tarfile.DIRTYPE
         save({"logs.tar": folder.tobuf() * MAX_MEMBERS + tar({"run.jsonl": STALE})})
         assert_refused(capped("analyze logs.tar"), "TK117", f"{MAX_MEMBERS:,} files")
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("pack", [tar, zipped])
     def test_depth(self, pack: Callable[[dict[str, bytes]], bytes]) -> None:
         save({name: pack({"a/" * depth + "run.jsonl": STALE}) for name, depth in (("at", 99), ("past", MAX_DEPTH))})
@@ -199,6 +209,7 @@ class TestArchives:
 
 
 class TestLines:
+    @pytest.mark.slow
     @pytest.mark.parametrize("start", [FRESH, b"process,kind\n" + b"a,internal\n" * 5], ids=["jsonl", "csv"])
     def test_one_byte_too_long(self, start: bytes) -> None:
         padding = struct.pack("<II", 0x184D2A50, MB) + bytes(MB)  # a skippable frame, for the limit on expansion
@@ -215,21 +226,25 @@ class TestLines:
             save({"run.jsonl": STALE + b" " * size + b"\n", "run.log": calls + b" " * size, "calls.toml": CALLS})
             assert run(f"analyze {arguments}")[0] == code
 
+    @pytest.mark.slow
     def test_a_file_with_a_huge_first_line_is_not_skipped(self) -> None:
         start = b'{"note": "' + b"x" * (MAX_FIRST_LINE + HEAD) + b'", '
         save({"runs/good.jsonl": FRESH, "runs/bad.log": zstd(start + STALE[1:])})
         assert_refused(capped("analyze runs", 2000 * MB), "TK117", "first line", "--from")
 
+    @pytest.mark.slow
     def test_a_log_whose_events_begin_late_is_not_skipped(self) -> None:
         chatter = zstd((b"warming up " * 90 + b"\n") * 5000) * (MAX_SET_UP // (4950 * 1000) + 2)
         broken = zstd(text_of(LOGS["zookeeper-log"].write(Random(1), True)).encode())
         save({"runs/good.jsonl": FRESH, "runs/server.log": chatter + broken})
         assert_refused(capped("analyze runs"), "TK117", "first event", "--from zookeeper-log")
 
+    @pytest.mark.slow
     def test_a_line_in_a_log_that_is_read_in_parts(self) -> None:
         save({"run.jsonl": STALE + b"x" * (MAX_PENDING + 40 * MB)})
         assert_refused(capped("analyze run.jsonl --max-memory 600MB"), "TK114", "write one event on each line")
 
+    @pytest.mark.sweep(quick=5)
     @pytest.mark.parametrize("name", LOGS)
     def test_an_event_at_the_end_of_a_long_line_counts_as_at_that_of_a_short_one(self, name: str) -> None:
         log = LOGS[name]
@@ -261,6 +276,7 @@ def edn(rows: list[dict[str, object]], last: str = "") -> str:
 
 
 class TestNesting:
+    @pytest.mark.slow
     @pytest.mark.parametrize("ending", [b"", b"\n", b'\n{"process": "c", "kind": "crash"}\n'])
     def test_a_deep_line_of_json_is_not_taken_for_torn(self, ending: bytes) -> None:
         start = FRESH + jsonl(LATE_READ)[:-2] + b', "x": '
@@ -268,12 +284,14 @@ class TestNesting:
         code, output = capped("analyze past")
         assert run("analyze at")[0] == 1 and code == 3 and TOO_DEEP in output
 
+    @pytest.mark.slow
     def test_edn(self) -> None:
         rows = [*events(stale=False), *LATE_READ]
         save({"at": edn(rows, f":x {nested(MAX_DEPTH)}"), "past": edn(rows, f":x {nested(MAX_DEPTH + 1)}")})
         code, output = capped("analyze past")
         assert run("analyze at")[0] == 1 and code == 3 and TOO_DEEP in output
 
+    @pytest.mark.sweep(quick=3)
     @pytest.mark.parametrize("name", [name for name, log in LOGS.items() if log.can_fail and name != "mapped-pages"])
     def test_no_reader_passes_a_run_whose_last_record_it_could_not_parse(self, name: str) -> None:
         log = LOGS[name]
@@ -295,6 +313,7 @@ class TestNesting:
         save({"run.log": "\n".join([*lines, f'{{"deep": {nested(MB)}, {last[1:]}'])})
         assert_refused(capped(f"analyze run.log --from {mapping}"), "TK117", f"{MAX_DEPTH} levels")
 
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize(("name", "option", "code", "form"), [
         ("m.toml", "--from", "TK204", "x = {}"), ("settings.toml", "--config", "TK340", "x = {}"),
         ("known.json", "--baseline", "TK344", '{{"x": {}}}'), ("run.jsonl", "", "TK107", '{{"tracekit.run": {}}}\n'),
@@ -306,6 +325,7 @@ class TestNesting:
             save({name: form.format(nested(depth)).encode() + (b"" if option else STALE)})
             assert_refused(analyze(line + ("" if option else "--from tracekit-jsonl")), code, f"{MAX_DEPTH} levels")
 
+    @pytest.mark.slow
     def test_protobuf(self) -> None:
         from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
@@ -332,6 +352,7 @@ class TestNesting:
         save({"spans.json": written})
         assert len(read_trace("spans.json").columns["a.b"].texts) == 2
 
+    @pytest.mark.slow
     def test_predicates_and_regular_expressions(self) -> None:
         deep, long = "not " * (predicates.MAX_DEPTH + 1) + "x", "x" * (predicates.MAX_LENGTH + 1)
         pattern = "(?P<p>" + "x" * (expressions.MAX_LENGTH - 6) + ")"
@@ -343,6 +364,7 @@ class TestNesting:
 
 
 class TestFields:
+    @pytest.mark.slow
     @pytest.mark.parametrize("format", ["csv", "parquet"])
     def test_columns(self, format: str) -> None:
         def write(columns: int) -> None:
@@ -364,6 +386,7 @@ class TestFields:
         save({"run.jsonl": jsonl([junk, *leaders])})
         assert capped("analyze run.jsonl")[0] == 1
 
+    @pytest.mark.slow
     def test_a_skipped_field_leaves_a_predicate_undecided(self) -> None:
         def write(fields: int) -> None:
             junk = {"process": "n1", "kind": "internal", **{f"a{k}": 1 for k in range(fields - 3)}}
@@ -375,6 +398,7 @@ class TestFields:
         write(MAX_FIELDS + 1)
         assert capped("analyze run.jsonl")[0] in (2, 3)
 
+    @pytest.mark.slow
     def test_keys_of_a_history(self) -> None:
         rows = [*events(stale=False), *LATE_READ]
         at, past = (" ".join(f":a{k} 1" for k in range(keys - 4)) for keys in (MAX_KEYS, MAX_KEYS + 1))
@@ -383,6 +407,7 @@ class TestFields:
         assert run("analyze at")[0] == 1 and code == 3 and f"more than {MAX_KEYS} different keys" in output
         assert_refused(run("analyze all"), "TK117", f"{MAX_KEYS} different keys")
 
+    @pytest.mark.slow
     def test_an_attribute_that_a_mapping_reads_is_not_dropped_silently(self) -> None:
         def write(others: int) -> None:
             usual = {"db.operation.name": "SET", "db.key": "x", **{f"a.{k}": 1 for k in range(others)}}
@@ -398,6 +423,7 @@ class TestFields:
 
 
 class TestProcesses:
+    @pytest.mark.slow
     def test_one_too_many(self) -> None:
         names = pa.array(np.arange(MAX_PROCESSES + 1))
         kinds = pa.DictionaryArray.from_arrays(np.zeros(len(names), np.int8), ["internal"])
@@ -407,6 +433,7 @@ class TestProcesses:
         )
         assert_refused(capped("show run.parquet", 2500 * MB), "TK117", "too many processes", f"{len(names):,}")
 
+    @pytest.mark.slow
     @pytest.mark.parametrize(("entries", "code", "line"), [
         (vectors.MAX_ENTRIES, "TK207", '{{"process": "p{0}", "kind": "internal", "vclock": {{"p{0}": 1}}}}\n'),
         (vector_clocks.MAX_ENTRIES, "TK205", 'p{0} {{"p{0}":1}}\nstarts\n'),
@@ -425,6 +452,7 @@ class TestParquet:
         outcome = capped("convert t.parquet --infer -o out.parquet", machine=2000 * MB)
         assert_refused(outcome, "TK114", "1,000 MB of strings")
 
+    @pytest.mark.slow
     def test_pages_that_hold_more_than_the_memory(self) -> None:
         table = pa.table({"process": ["a"], "kind": ["internal"], "note": ["x" * 20 * MB]})
         with pq.ParquetWriter("t.parquet", table.schema, compression="zstd", use_dictionary=False) as writer:
@@ -432,6 +460,7 @@ class TestParquet:
                 writer.write_table(table)
         assert_refused(capped("show t.parquet", machine=400 * MB), "TK114", "400 MB after decompression")
 
+    @pytest.mark.slow
     def test_no_flipped_bit_in_the_footer_ends_the_process(self) -> None:
         table = pa.table({"process": ["a", "b"], "kind": ["internal"] * 2, "x": [[1], [2, 3]]})
         pq.write_table(table, "whole.parquet", store_schema=False)

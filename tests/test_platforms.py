@@ -75,6 +75,7 @@ def stale_read(in_own_folder: None) -> None:
         b.ok(b.invoke("read", KEY), 1)
 
 
+@pytest.mark.slow
 def test_every_command_without_unix() -> None:
     done = run(
         (0, "--help"),
@@ -96,6 +97,7 @@ def test_every_command_without_unix() -> None:
     assert r"\u043a\u043b" in text and r"\u9375é" in text and r"\u25cf" not in text
 
 
+@pytest.mark.slow
 def test_large_runs_without_unix(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TRACEKIT_CACHE", "cache")
     python("-m", "tests.analysis.parts.compare", "--seed", "1", str(ROOT / "sample_traces/raft-figure8.parquet"))
@@ -105,6 +107,7 @@ def test_large_runs_without_unix(monkeypatch: pytest.MonkeyPatch) -> None:
     assert list(Path("cache").rglob("extent-*.kernel"))
 
 
+@pytest.mark.slow
 def test_the_recorder_and_the_plugin_without_unix() -> None:
     Path("test_it.py").write_text("""
 import tracekit
@@ -123,6 +126,7 @@ def test_calls(recorder):
     assert b"2 passed" in python("-m", "pytest", "-p", "tracekit", "test_it.py").stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("encoding", ["cp1252", "ascii"])
 def test_output_for_programs_is_utf8(encoding: str) -> None:
     def output(code: int, command: str) -> str:
@@ -154,10 +158,12 @@ def test_a_file_on_another_drive_has_no_relative_path(monkeypatch: pytest.Monkey
     assert relative("C:/temp/run.jsonl", "D:/work").endswith("C:/temp/run.jsonl")
 
 
+@pytest.mark.slow
 def test_without_the_private_module_of_arrow() -> None:
     run((1, "analyze logs"), setup="import sys, pyarrow.compute; sys.modules['pyarrow._compute'] = None")
 
 
+@pytest.mark.slow
 def test_without_llvm_results_are_the_same() -> None:
     def analyze(setup: str) -> tuple[bytes, int]:
         compile_all = "import sys; from tracekit.kernels import engine; engine.COMPILE_FROM = 0"

@@ -40,6 +40,7 @@ def shell(line: str, folder: Path) -> subprocess.CompletedProcess[str]:
 
 
 class TestManyProcesses:
+    @pytest.mark.slow
     def test_nothing_is_as_large_as_all_pairs(self, tmp_path: Path) -> None:
         recordings.crowd(tmp_path / "run.parquet", 30_000, 30_000)
         trace = read_trace(tmp_path / "run.parquet")
@@ -98,6 +99,7 @@ class TestManyProcesses:
 class TestHostileTexts:
     """Each of the long ones would take far more time than a test has."""
 
+    @pytest.mark.slow
     def test_an_expression_that_looks_to_the_end_for_each_event(self, tmp_path: Path) -> None:
         header = r"(?<host>a)(?<clock>)(?<event>(.|\s)*done|)"
         (tmp_path / "x.log").write_text(f"{header}\n\n" + ("a" * 99 + "\n") * 10_000)
@@ -128,6 +130,7 @@ class TestHostileTexts:
         text = log.with_name("out").read_text()
         assert not set(text) & set(HIDDEN) and json.dumps(f"n{HIDDEN}") in text
 
+    @pytest.mark.slow
     def test_sql_writes_controls_as_codes(self, log: Path) -> None:
         text = shell("tracekit sql x.jsonl 'select name from events' --format json", log.parent).stdout
         assert not set(text) & set(HIDDEN) and json.loads(text) == [{"name": f"n{HIDDEN}"}]
@@ -138,6 +141,7 @@ class TestHostileTexts:
 
 
 class TestOutputs:
+    @pytest.mark.slow
     @pytest.mark.parametrize("line", [
         "ln -s loop loop; {} --report loop", "{} --report r.html --assets /dev/null/x",
         "ulimit -f 0; {} --baseline b.json --update-baseline", "ulimit -f 0; {} --report r.html --assets .",
@@ -152,6 +156,7 @@ class TestOutputs:
         done = shell("tracekit analyze raft-figure8 --format sarif=/dev/full --format junit=/dev/stdout", tmp_path)
         assert done.returncode == 2 and "TK109" in done.stderr and "<testsuites" in done.stdout
 
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("redirected", [">/dev/full", "&>/dev/full"])
     def test_a_full_disk_is_no_violation(self, tmp_path: Path, redirected: str) -> None:
         assert shell(f"tracekit analyze raft-healthy {redirected}", tmp_path).returncode == 2

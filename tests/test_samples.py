@@ -63,6 +63,7 @@ def test_every_check_is_violated_by_some_sample_or_is_never_required() -> None:
     assert not rungs - shown, "stores claim them, and --expect requires them"
 
 
+@pytest.mark.slow
 def test_generating_leaves_equal_tables_alone(tmp_path: Path) -> None:
     copy = Path(shutil.copytree(FOLDER, tmp_path / FOLDER.name))
     other_bytes, stale = copy / "raft-healthy.parquet", copy / "dht.parquet"

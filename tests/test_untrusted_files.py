@@ -37,6 +37,7 @@ def test_no_model_that_a_trace_names_is_run() -> None:
         assert run("analyze run.jsonl")[0] in (1, 3) and not Path("ran").exists(), model
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", ["kv:/../own.py", "long-fork:/../own.py"])
 @pytest.mark.parametrize("line", ["show {}", "convert {} -o out.jsonl", "shrink {} --anonymize -o out.jsonl"])
 def test_no_other_command_runs_it(model: str, line: str) -> None:

@@ -75,6 +75,7 @@ class TestOrder:
         assert (weakest, cause) == ("isolation.read-committed", None)
         assert {cause for _, cause in others} == {weakest}
 
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("name", ["paxos-ignore-accepted", "raft-two-leaders", "raft-vote-without-log-check"])
     def test_a_run_in_parts_opens_with_the_same_rule(self, name: str) -> None:
         whole, parts = order(analyze(sample(name))), order(in_parts(sample(name), 300))

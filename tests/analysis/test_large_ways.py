@@ -19,6 +19,7 @@ def findings(path: Path) -> list[Any]:
     return [(c.check, c.verdict, c.examined, c.reasons, c.remark, c.violations) for c in whole.analyze(path).checks]
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("path", SAMPLES, ids=lambda path: path.stem)
 def test_all_checks_imported_keys_and_columns_packed_and_read_in_parallel(
     path: Path, monkeypatch: pytest.MonkeyPatch

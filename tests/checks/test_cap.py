@@ -93,12 +93,14 @@ def test_definition(seed: int) -> None:
         assert (facts["stale_reads"], facts["stale_reads_without_partition"]) == oracle.stale(rows)
 
 
+@pytest.mark.slow
 def test_the_runs_have_everything_that_is_measured() -> None:
     found = [measure(trace(run(seed))).facts for seed in range(60)]
     for name in ("unanswered", "waiting", "stale_reads", "stale_reads_without_partition"):
         assert sum(bool(facts.get(name)) for facts in found) > 1, name
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("name", "given_up"), [("raft", "availability"), ("abd", "availability"), ("eventual-kv", "consistency")]
 )

@@ -98,6 +98,7 @@ def test_each_group_has_its_own_leaders() -> None:
     assert not result.remarkable
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(
     ("path", "expected"),
     [

@@ -42,6 +42,7 @@ def traces(tmp_path: Path) -> Path:
 
 @pytest.mark.usefixtures("traces")
 class TestExitCodes:
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize(
         ("arguments", "code"),
         [
@@ -92,6 +93,7 @@ class TestOutput:
         assert "<- rule broken here" in out
         assert "tracekit explain clock.lamport" in out
 
+    @pytest.mark.slow
     def test_text_of_traces_cannot_drive_the_terminal(self, tracekit: Run) -> None:
         for arguments in (["bad.parquet"], ["bad.parquet", "-v"], ["bad.parquet", "--format", "json"]):
             out = tracekit("analyze", *arguments).stdout
@@ -105,6 +107,7 @@ class TestOutput:
         out = tracekit("analyze", name).stdout
         assert not any(line.startswith("HOLDS") for line in out.splitlines())
 
+    @pytest.mark.slow
     def test_a_hostile_claim_is_shown_and_inert(self, tracekit: Run, traces: Path) -> None:
         make(traces / "claims.parquet", (1, 2), Declared(claims=("clock.*", "\x1b[2Jno\nHOLDS  such check")))
         done = tracekit("analyze", "claims.parquet", "--report", "claims.html")
@@ -112,6 +115,7 @@ class TestOutput:
         assert "\x1b" not in done.stdout and "such check" in done.stdout
         assert not any(line.startswith("HOLDS  such") for line in done.stdout.splitlines())
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("name", ["good", "bad", "undecided"])
     def test_json_is_the_contract(self, tracekit: Run, name: str) -> None:
         done = tracekit("analyze", f"{name}.parquet", "--format", "json")
@@ -120,6 +124,7 @@ class TestOutput:
         assert {"holds": 0, "violated": 1, "unknown": 3}[out["verdict"]] == done.returncode
         assert out["command"].startswith("tracekit")
 
+    @pytest.mark.slow
     def test_json_of_several(self, tracekit: Run) -> None:
         done = tracekit("analyze", "good.parquet", "bad.parquet", "cut.parquet", "--format", "json")
         out = json.loads(done.stdout)
@@ -133,11 +138,13 @@ class TestOutput:
         assert (out["verdict"], out["runs"], out["errors"][0]["code"]) == ("unreadable", [], "TK101")
         assert "error[TK101]" in done.stderr and done.returncode == 2
 
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("wrong", ["--model", "--never", "--check", "--expect"])
     def test_a_wrong_argument_is_told_once_whatever_the_traces_hold(self, tracekit: Run, wrong: str) -> None:
         done = tracekit("analyze", "good.parquet", "bad.parquet", wrong, "no such =")
         assert (done.returncode, done.stderr.count("error["), done.stdout) == (2, 1, "")
 
+    @pytest.mark.slow
     def test_report(self, tracekit: Run, traces: Path) -> None:
         done = tracekit("analyze", "bad.parquet", "--report", "out.html")
         assert done.returncode == 1
@@ -149,12 +156,14 @@ class TestOutput:
         assert done.returncode == 2
         assert "error[TK" in done.stderr
 
+    @pytest.mark.slow
     def test_a_report_that_finds_no_room_costs_no_verdict(self, tracekit: Run) -> None:
         done = tracekit("analyze", "bad.parquet", "--report", "/dev/full")
         assert done.returncode == 2
         assert "VIOLATED" in done.stdout and "error[TK109]" in done.stderr
         assert "exit 2" in done.stdout and "HTML report: /dev/full" not in done.stdout
 
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("spelled", ["good.parquet", "./good.parquet", "linked.parquet"])
     def test_a_report_never_overwrites_the_trace(self, tracekit: Run, traces: Path, spelled: str) -> None:
         before = (traces / "good.parquet").read_bytes()
@@ -165,12 +174,14 @@ class TestOutput:
         assert "error[TK305]" in done.stderr
         assert (traces / "good.parquet").read_bytes() == before
 
+    @pytest.mark.slow
     def test_codes_of_anomalies_are_in_the_contract(self, tracekit: Run) -> None:
         sample = Path(__file__).parents[2] / "sample_traces" / "sessions-causal-cyclicco.parquet"
         out = json.loads(tracekit("analyze", str(sample), "--format", "json").stdout)
         jsonschema.validate(out, SCHEMA)
         assert "CyclicCO" in {v["anomaly"] for c in out["checks"] for v in c["violations"]}
 
+    @pytest.mark.slow
     def test_a_reader_that_went_away_is_no_verdict(self, traces: Path) -> None:
         reader, writer = os.pipe()
         os.close(reader)
@@ -186,12 +197,14 @@ class TestOutput:
 
 
 class TestMistakes:
+    @pytest.mark.slow
     def test_unknown_kinds_are_told(self, tracekit: Run, traces: Path) -> None:
         (traces / "go.jsonl").write_text('{"process": "a", "kind": "Internal"}\n{"process": "a", "kind": "nap"}\n')
         done = tracekit("analyze", "go.jsonl")
         assert done.returncode == 3
         assert "1 × the row has no known kind (internal, send, receive" in done.stdout
 
+    @pytest.mark.slow
     def test_a_file_that_is_no_text(self, tracekit: Run, traces: Path) -> None:
         (traces / "blob").write_bytes(bytes(range(128, 256)) * 4)
         done = tracekit("analyze", "blob")
@@ -205,6 +218,7 @@ class TestMistakes:
     def test_nearest_check(self, tracekit: Run, traces: Path) -> None:
         assert "clock.lamport" in tracekit("analyze", "good.parquet", "--check", "clock.lampot").stderr
 
+    @pytest.mark.slow
     def test_nearest_page(self, tracekit: Run) -> None:
         done = tracekit("explain", "comit-current-term")
         assert done.returncode == 2
@@ -215,6 +229,7 @@ class TestMistakes:
 
 
 class TestListsAndPages:
+    @pytest.mark.slow
     @pytest.mark.parametrize("what", ["checks", "formats", "protocols", "models"])
     def test_lists(self, tracekit: Run, what: str) -> None:
         entries = json.loads(tracekit("list", what, "--format", "json").stdout)
@@ -222,6 +237,7 @@ class TestListsAndPages:
         text = tracekit("list", what).stdout
         assert all(entry["name"] in text for entry in entries)
 
+    @pytest.mark.slow
     def test_every_mutant_names_the_check_that_catches_it(self, tracekit: Run) -> None:
         known = {entry["name"] for entry in json.loads(tracekit("list", "checks", "--format", "json").stdout)}
         for protocol in json.loads(tracekit("list", "protocols", "--format", "json").stdout):
@@ -230,6 +246,7 @@ class TestListsAndPages:
                 assert mutant["name"] and mutant["breaks"]
                 assert mutant["caught_by"] in known
 
+    @pytest.mark.slow
     def test_every_name_has_a_page(self, tracekit: Run) -> None:
         for name in ("raft.log-matching", "consistency.linearizable", "raft", "jepsen-log", "kv"):
             done = tracekit("explain", name)
@@ -237,6 +254,7 @@ class TestListsAndPages:
             assert done.stdout.startswith(name)
             assert done.stdout.splitlines()[-1].startswith("next: tracekit")
 
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("what", ["checks", "formats", "protocols", "models"])
     def test_whatever_is_listed_is_explained(self, tracekit: Run, what: str) -> None:
         for entry in json.loads(tracekit("list", what, "--format", "json").stdout):
@@ -245,6 +263,7 @@ class TestListsAndPages:
             assert done.output.startswith(f"{entry['name']}: {entry['summary']}"), entry["name"]
             assert entry.get("values", "") in done.output, entry["name"]
 
+    @pytest.mark.sweep(quick=2)
     @pytest.mark.parametrize("command", [[], ["analyze"], ["simulate"], ["convert"], ["list"], ["explain"]])
     def test_help_has_examples(self, tracekit: Run, command: list[str]) -> None:
         done = tracekit(*command, "--help")
@@ -256,6 +275,7 @@ class TestListsAndPages:
 
 
 class TestSimulateAndConvert:
+    @pytest.mark.slow
     def test_simulate_then_analyze(self, tracekit: Run, tmp_path: Path) -> None:
         done = tracekit("simulate", "raft", "--nodes", "3", "--seed", "1", "--operations", "60", "-o", "run.parquet")
         assert done.returncode == 0, done.stderr
@@ -263,6 +283,7 @@ class TestSimulateAndConvert:
         done = tracekit("analyze", "run.parquet")
         assert done.returncode == 0, done.stdout + done.stderr
 
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize(
         "arguments",
         [
@@ -281,6 +302,7 @@ class TestSimulateAndConvert:
         assert done.returncode == 2
         assert "error[TK109]" in done.stderr
 
+    @pytest.mark.slow
     def test_convert_gives_the_same_verdict(self, tracekit: Run, tmp_path: Path) -> None:
         lines = [
             "INFO  jepsen.util - 0\t:invoke\t:write\t1",

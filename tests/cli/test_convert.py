@@ -24,6 +24,7 @@ def logs(tmp_path: Path) -> Path:
 
 @pytest.mark.usefixtures("logs")
 class TestJoining:
+    @pytest.mark.slow
     def test_logs_of_processes_become_one_execution(self, tracekit: Run, logs: Path) -> None:
         done = tracekit("convert", "n1.jsonl", "n2.jsonl", "-o", "run.parquet")
         assert done.returncode == 0, done.stderr
@@ -38,10 +39,12 @@ class TestJoining:
         assert done.returncode == 0, done.stdout
         assert "a torn line" in done.stdout + tracekit("analyze", "run.parquet", "-v").stdout
 
+    @pytest.mark.slow
     def test_the_order_of_logs_does_not_matter_to_the_verdict(self, tracekit: Run) -> None:
         tracekit("convert", "n2.jsonl", "n1.jsonl", "-o", "run.parquet")
         assert tracekit("analyze", "run.parquet").returncode == 0
 
+    @pytest.mark.slow
     def test_each_log_alone_is_undecided(self, tracekit: Run) -> None:
         done = tracekit("analyze", "n1.jsonl", "n2.jsonl", "--separate")
         assert done.returncode == 3
@@ -49,6 +52,7 @@ class TestJoining:
         assert " ".join(done.stdout.split()).count("is recorded, but the other process has no recorded events") == 4
         assert tracekit("analyze", "n1.jsonl", "n2.jsonl").returncode == 0
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("name", ["run.jsonl", "run.csv", "run.shiviz", "run.log", "run.ndjson"])
     def test_there_and_back(self, tracekit: Run, logs: Path, name: str) -> None:
         tracekit("convert", "n1.jsonl", "n2.jsonl", "-o", "run.parquet")
@@ -61,6 +65,7 @@ class TestJoining:
         assert len(again) == len(first)
         assert tracekit("analyze", "again.parquet").returncode == 0
 
+    @pytest.mark.slow
     def test_to_overrides_the_ending(self, tracekit: Run, logs: Path) -> None:
         assert tracekit("convert", "n1.jsonl", "--to", "shiviz", "-o", "run.csv").returncode == 0
         assert (logs / "run.csv").read_text().startswith("send request n1:0 n2\nn1 {")
@@ -68,6 +73,7 @@ class TestJoining:
 
 @pytest.mark.usefixtures("logs")
 class TestMistakes:
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize(
         ("arguments", "words"),
         [
@@ -100,6 +106,7 @@ message = "id"
 """
 
 
+@pytest.mark.slow
 def test_a_mapping(tracekit: Run, tmp_path: Path) -> None:
     rows = ['{"node":"a","what":"out","id":"m1"}', '{"node":"b","what":"in","id":"m1"}']
     (tmp_path / "node.log").write_text("\n".join(rows) + "\n")
@@ -111,6 +118,7 @@ def test_a_mapping(tracekit: Run, tmp_path: Path) -> None:
     assert tracekit("analyze", "node.log", "--from", "none.toml").returncode == 2
 
 
+@pytest.mark.slow
 def test_a_mapping_for_each_kind_of_file(tracekit: Run, tmp_path: Path) -> None:
     (tmp_path / "a.log").write_text('{"node":"a","what":"out","id":"m1"}\n{"node":"a","what":"in","id":"m2"}\n')
     (tmp_path / "clients.csv").write_text("who;did;id\nc;in;m1\nc;out;m2\n")

@@ -56,6 +56,7 @@ def test_a_name_that_is_also_a_page_points_to_it():
     assert "see also: tracekit explain reference/formats/shiviz\n" in explain("shiviz")
 
 
+@pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize("name", manual())
 def test_rendering_leaves_no_markup_and_cuts_off_no_text(name):
     page = read_page(name)
@@ -66,6 +67,7 @@ def test_rendering_leaves_no_markup_and_cuts_off_no_text(name):
         assert f"    {line}" in text, "a command stays on one line"
 
 
+@pytest.mark.slow
 def test_a_terminal_gets_the_rendered_page():
     reader, writer = pytest.importorskip("pty").openpty()
     arguments = [sys.executable, "-m", "tracekit", "explain", "plugins"]

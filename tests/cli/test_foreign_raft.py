@@ -69,12 +69,14 @@ def analyzed(tracekit: Run, tmp_path: Path, *logs: str) -> tuple[int, dict[str, 
     return done.returncode, {check["check"]: check["verdict"] for check in result["checks"]}
 
 
+@pytest.mark.slow
 def test_a_run_that_keeps_the_rules_holds(tracekit: Run, tmp_path: Path) -> None:
     code, verdicts = analyzed(tracekit, tmp_path, N1, N2, N3)
     assert {verdicts[f"raft.{rule}"] for rule in EVERY_RULE} == {"holds"}
     assert code == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rule", "was", "becomes"),
     [

@@ -105,6 +105,7 @@ def verdicts(found: dict[str, Any]) -> dict[str, str]:
     return {check["check"]: check["verdict"] for check in found["checks"]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SET_ASIDE)
 def test_what_is_malformed_is_set_aside_counted_and_located(name: str, tracekit: Run, tmp_path: Path) -> None:
     columns, reasons, places = SET_ASIDE[name]
@@ -117,6 +118,7 @@ def test_what_is_malformed_is_set_aside_counted_and_located(name: str, tracekit:
     assert verdicts(found)["channel.delivery"] == ("unknown" if whole_rows else "holds")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", DECIDED)
 def test_odd_values_are_judged_as_they_stand(name: str, tracekit: Run, tmp_path: Path) -> None:
     columns, expected = DECIDED[name]
@@ -125,6 +127,7 @@ def test_odd_values_are_judged_as_they_stand(name: str, tracekit: Run, tmp_path:
     assert {check: verdicts(found)[check] for check in expected} == expected
 
 
+@pytest.mark.slow
 def test_a_cycle_is_named_and_what_does_not_depend_on_it_is_checked(tracekit: Run, tmp_path: Path) -> None:
     """a, b and c wait for each other in a ring; d and e do not take part, and e's clock has an error of its own."""
     columns = {
@@ -143,6 +146,7 @@ def test_a_cycle_is_named_and_what_does_not_depend_on_it_is_checked(tracekit: Ru
     assert lamport == {("receive-not-after-send", "a:0"), ("clock-went-back", "e:1")}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "columns",
     [
@@ -159,6 +163,7 @@ def test_nothing_examined_is_no_pass(columns: dict[str, Any], tracekit: Run, tmp
     assert "holds" not in verdicts(found).values()
 
 
+@pytest.mark.slow
 def test_a_receive_that_was_set_aside_may_have_delivered_the_message(tracekit: Run, tmp_path: Path) -> None:
     run = {"channels": {"reliable": True}, "quiescent": True, "bounds": {"delay_ns": 5, "skew_ns": 0}}
     columns = {
@@ -172,6 +177,7 @@ def test_a_receive_that_was_set_aside_may_have_delivered_the_message(tracekit: R
     assert "violated" not in verdicts(found).values()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("values", [pa.float64(), pa.string()])
 def test_clocks_by_name_that_are_no_numbers(values: pa.DataType, tracekit: Run, tmp_path: Path) -> None:
     clocks = pa.array([[("a", "one" if values == pa.string() else 1.5)]] * 5, pa.map_(pa.string(), values))
@@ -180,6 +186,7 @@ def test_clocks_by_name_that_are_no_numbers(values: pa.DataType, tracekit: Run, 
     assert "TK104" in done.stderr
 
 
+@pytest.mark.slow
 def test_lines_of_json(tracekit: Run, tmp_path: Path) -> None:
     good = [{"process": "a", "seq": 0, "kind": "send", "message": 1, "lamport": 1},
             {"process": "b", "seq": 0, "kind": "receive", "message": "1", "lamport": 2}]  # fmt: skip

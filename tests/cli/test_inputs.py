@@ -34,6 +34,7 @@ def sent(process: str, peer: str, message: str, kind: str = "send") -> dict[str,
 ELECTIONS = ("--check", "raft.election-safety")
 
 
+@pytest.mark.slow
 def test_logs_that_speak_of_each_other_are_joined(tracekit: Run, tmp_path: Path) -> None:
     log(tmp_path / "a.jsonl", leader("a"), sent("a", "b", "1"))
     log(tmp_path / "b.jsonl", sent("b", "a", "1", "receive"), leader("b"))
@@ -43,6 +44,7 @@ def test_logs_that_speak_of_each_other_are_joined(tracekit: Run, tmp_path: Path)
     assert separate.returncode == 0 and separate.stdout.endswith("2 runs: 2 hold\n")
 
 
+@pytest.mark.slow
 def test_logs_with_nothing_in_common_are_runs_of_their_own(tracekit: Run, tmp_path: Path) -> None:
     log(tmp_path / "a.jsonl", leader("a"))
     log(tmp_path / "b.jsonl", leader("b"))
@@ -52,6 +54,7 @@ def test_logs_with_nothing_in_common_are_runs_of_their_own(tracekit: Run, tmp_pa
     assert tracekit("analyze", "a.jsonl", "b.jsonl", "--join", *ELECTIONS).returncode == 1
 
 
+@pytest.mark.slow
 def test_two_runs_of_the_same_processes_are_not_joined(tracekit: Run, tmp_path: Path) -> None:
     for name in ("monday", "tuesday"):
         log(tmp_path / f"{name}.jsonl", sent("a", "b", "1"), sent("b", "a", "1", "receive"), leader(name[0]))
@@ -65,6 +68,7 @@ def test_logs_of_one_name_are_told_apart_by_their_folders(tracekit: Run, tmp_pat
     assert "(a/node.jsonl:1)" in out and "(b/node.jsonl:1)" in out
 
 
+@pytest.mark.slow
 def test_a_pipe(tmp_path: Path) -> None:
     log(tmp_path / "a.jsonl", leader("a"), leader("b"))
     command = [sys.executable, "-m", "tracekit", "analyze", "-", "--format", "json", *ELECTIONS]
@@ -73,6 +77,7 @@ def test_a_pipe(tmp_path: Path) -> None:
     assert done.returncode == 1 and json.loads(done.stdout)["trace"]["path"] == "stdin"
 
 
+@pytest.mark.slow
 def test_a_folder_in_which_jepsen_stored_a_test(tracekit: Run, tmp_path: Path) -> None:
     (tmp_path / "latest").mkdir()
     (tmp_path / "latest/history.edn").write_text(
@@ -92,6 +97,7 @@ def test_a_duration_needs_its_unit(tracekit: Run, tmp_path: Path) -> None:
     assert done.returncode == 2 and "'5' has no unit; write 5ms, 5s or 5m" in done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("choice", "coloured"), [("always", True), ("never", False), ("auto", False)])
 def test_colours(tracekit: Run, tmp_path: Path, choice: str, coloured: bool) -> None:
     log(tmp_path / "a.jsonl", leader("a"))

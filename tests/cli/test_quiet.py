@@ -8,6 +8,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 import tracekit as library
 from tracekit.inputs.samples import samples
 from tracekit.report.terminal import render
@@ -39,6 +41,7 @@ main()
 ENVIRONMENT = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])}
 
 
+@pytest.mark.slow
 def test_the_first_command_of_the_readme_prints_ten_lines(tracekit):
     tracekit("simulate", "raft", "--nodes", "5", "--seed", "7", "-o", "run.parquet")
     lines = tracekit("analyze", "run.parquet").stdout.splitlines()
@@ -49,6 +52,7 @@ def test_the_first_command_of_the_readme_prints_ten_lines(tracekit):
     assert "messages overtaken" in tracekit("analyze", "run.parquet", "-v").stdout
 
 
+@pytest.mark.slow
 def test_every_healthy_sample_fits_in_ten_lines():
     healthy = [sample["name"] for sample in samples() if sample["verdict"] == "holds"]
     healthy.remove("spans-slow-checkout")  # Spans are read for their waterfall.
@@ -64,12 +68,14 @@ def test_a_guess_is_never_left_out_of_a_pass():
     assert all(guess in " ".join(render(result).split()) for guess in guesses)
 
 
+@pytest.mark.slow
 def test_the_time_includes_reading(tmp_path):
     command = [sys.executable, "-c", SLOW_READER, "analyze", "raft-healthy"]
     done = subprocess.run(command, cwd=tmp_path, env=ENVIRONMENT, capture_output=True, text=True, timeout=120)
     assert float(re.search(r"([\d.]+) s, exit 0", done.stdout)[1]) >= 3
 
 
+@pytest.mark.slow
 def test_ctrl_c_ends_all_runs(tracekit, tmp_path):
     tracekit("simulate", "raft", "--operations", "5", "-o", "a.parquet")
     for name in "bcd":

@@ -38,6 +38,7 @@ def test_around_an_event(tracekit: Run) -> None:
     assert "happened before it" in done.stdout
 
 
+@pytest.mark.slow
 def test_causes_stand_above_their_effects() -> None:
     execution = Execution(read_parquet(HEALTHY))
     order = execution.happens_before
@@ -83,6 +84,7 @@ def test_one_question_at_a_time(tracekit: Run) -> None:
     assert "cannot be combined" in done.stderr
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("arguments", "code"),
     [
@@ -102,6 +104,7 @@ def test_mistakes(tracekit: Run, arguments: list[str], code: str) -> None:
     assert "Traceback" not in done.stderr
 
 
+@pytest.mark.slow
 def test_names_from_a_trace_do_not_reach_the_terminal_raw(tracekit: Run, tmp_path: Path) -> None:
     builder = TraceBuilder(["a\x1b[31m", "b\u202e"])
     builder.add({"process": "a\x1b[31m", "kind": "send", "message": "\x1b]0;x\x07", "raft.role": "\x1b[2J"})
@@ -137,6 +140,7 @@ def test_the_page_is_served_until_ctrl_c(monkeypatch: pytest.MonkeyPatch) -> Non
 LEADERS = [("a", "leader"), ("a", None), ("a", "leader"), ("b", "follower"), ("b", "leader"), ("a", "follower")]
 
 
+@pytest.mark.slow
 def test_events_by_what_they_record(tracekit: Run, tmp_path: Path) -> None:
     builder = TraceBuilder(["a", "b"])
     for second, (process, role) in enumerate(LEADERS):

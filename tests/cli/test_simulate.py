@@ -28,6 +28,7 @@ def test_one_run(tmp_path: Path) -> None:
     assert read_parquet(Path(path)).run.n == 3
 
 
+@pytest.mark.slow
 def test_many_runs_stop_at_the_first_violation_with_the_command_that_makes_it_again(tmp_path: Path) -> None:
     path = tmp_path / "x.parquet"
     code, output = run("raft", "--mutant", "vote-twice", "--operations", "100", "--runs", "30", "-o", str(path))

@@ -48,6 +48,7 @@ def test_windows_gets_quotes_that_both_its_shells_know(monkeypatch: pytest.Monke
     assert words == r'C:\logs\n1.log "my logs\\" "a&b" "??(x)?y??"'
 
 
+@pytest.mark.slow
 def test_after_show(tracekit: Run, tmp_path: Path) -> None:
     (tmp_path / NAME).write_text(json.dumps({"process": NAME + "\n", "kind": "internal", "name": "hello"}) + "\n")
     line = suggested(tracekit("show", NAME, "--from", "tracekit-jsonl").stdout)
@@ -55,6 +56,7 @@ def test_after_show(tracekit: Run, tmp_path: Path) -> None:
     assert done.returncode == 0 and b"hello" in done.stdout and "--from tracekit-jsonl" in line
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "code"),
     [("convert history-stale-read", 1), ("shrink history-stale-read", 1), ("simulate raft --operations 3", 0)],
@@ -64,6 +66,7 @@ def test_after_writing_a_trace(tracekit: Run, tmp_path: Path, arguments: str, co
     assert paste(line, tmp_path).returncode == code
 
 
+@pytest.mark.slow
 def test_after_a_search_for_a_seed(tracekit: Run, tmp_path: Path) -> None:
     arguments = "simulate raft --mutant commit-older-term --nodes 5 --seed 2915 --clients 1 --operations 2 --runs 1"
     more = "--membership none --faults sample_traces/raft-lost-entry.toml -o"
@@ -73,6 +76,7 @@ def test_after_a_search_for_a_seed(tracekit: Run, tmp_path: Path) -> None:
     assert paste(suggested(output), tmp_path).returncode == 1
 
 
+@pytest.mark.slow
 def test_after_a_draft(tracekit: Run, tmp_path: Path) -> None:
     (tmp_path / f"{NAME}.csv").write_text("client,op,value,start,end\na,write,1,1,2\na,read,1,3,4\n")
     done = tracekit("show", f"{NAME}.csv")

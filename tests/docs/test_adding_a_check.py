@@ -98,6 +98,7 @@ def test_it_is_violated_on_a_broken_run(load: Callable[[str], Judge], trace: Tra
     assert violation.events[-1].text == f"leaves barrier {number}"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("indexed", [False, True])
 def test_it_is_never_violated_on_a_correct_run_with_cut_logs(load: Callable[[str], Judge], indexed: bool) -> None:
     judge = load(RULE)

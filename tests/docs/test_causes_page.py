@@ -2,9 +2,12 @@
 
 import re
 
+import pytest
+
 from tests.manual import ROOT, shell
 
 
+@pytest.mark.slow
 def test_the_commands_name_the_replica_and_the_late_write(tmp_path):
     done = shell(f"python {ROOT}/docs/examples/store.py logs && tracekit analyze logs/*.log", tmp_path)
     assert done.returncode == 1, done.stdout + done.stderr

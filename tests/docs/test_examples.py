@@ -26,6 +26,7 @@ def has_code(page):
     return any(kind in ("sh", "console", "python", "pycon") for kind, _, _ in BLOCK.findall(page))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name, page in PAGES.items() if has_code(page) and name not in OWN_TEST])
 def test_a_page_shows_what_its_commands_print(name, tmp_path):
     steps = list(follow(PAGES[name], tmp_path))

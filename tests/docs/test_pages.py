@@ -21,6 +21,7 @@ def test_a_page_has_all_its_parts(name: str) -> None:
     assert len(check.reference) <= 90 and not check.reference.endswith("et al"), "name and year first, then the title"
 
 
+@pytest.mark.sweep(quick=20)
 @pytest.mark.parametrize("name", checks())
 def test_the_example_shows_what_the_check_finds(name: str) -> None:
     events, _, finding = checks()[name].page["Example"].partition("\n\n")
@@ -36,6 +37,7 @@ def test_every_error_code_is_explained() -> None:
     assert raised == set(pages("errors"))
 
 
+@pytest.mark.slow
 def test_every_anomaly_is_explained() -> None:
     found = {
         violation.anomaly

@@ -3,7 +3,11 @@
 import re
 import tomllib
 
+import pytest
+
 from tests.manual import ROOT, commands, follow, shell, shows
+
+pytestmark = pytest.mark.slow
 
 SETUP = re.compile(r"python3 -m venv \.venv && \. \.venv/bin/activate && pip install -[qe] (?:\.|'\.\[([\w,]+)\]')")
 EXTRAS = set(tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["optional-dependencies"])

@@ -27,6 +27,7 @@ def test_the_page_shows_commands() -> None:
     assert all(words in page for words in SMALLER), "what is made smaller here stands on the page"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", COMMANDS)
 def test_a_command(command: str, tmp_path_factory: pytest.TempPathFactory) -> None:
     for words, fewer in SMALLER.items():

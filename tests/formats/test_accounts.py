@@ -47,6 +47,7 @@ def test_every_reader_is_tested() -> None:
     assert {log.format for log in LOGS.values()} | BINARY | SERVERS == {*formats(), ""}
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", LOGS)
 def test_the_counts_sum_to_the_total(name: str, tmp_path: Path) -> None:
     log, random = LOGS[name], Random(name)
@@ -80,6 +81,7 @@ def test_a_reader_cannot_lose_a_line() -> None:
     assert [(shape.place, shape.fields) for shape in account.shapes] == [("a.log:2", ("*",))]
 
 
+@pytest.mark.slow
 def test_a_damaged_log_with_a_bug_never_passes(tmp_path: Path) -> None:
     codes = [
         (name, *outcome)
@@ -90,6 +92,7 @@ def test_a_damaged_log_with_a_bug_never_passes(tmp_path: Path) -> None:
     assert sum(code == planted.VIOLATED for _, _, code in codes) >= 0.9 * len(codes)
 
 
+@pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize("name", [name for name in LOGS if name not in ("awdit", "plume", "dbcop-text")])
 def test_other_output_is_only_counted(name: str, tmp_path: Path) -> None:
     lines = LOGS[name].write(Random(0), False)

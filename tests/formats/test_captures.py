@@ -57,6 +57,7 @@ def compare_random_expressions(seed, count):
     return taken
 
 
+@pytest.mark.slow
 def test_groups_are_those_of_re2(always_kernel):
     assert compare_random_expressions(0, 600) > 250
 

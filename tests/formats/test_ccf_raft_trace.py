@@ -170,6 +170,7 @@ def test_planted_bugs(tmp_path: Path, tag: str, check: str, bug: Callable[[Clust
     assert check in {c.check for c in cluster.analyze(tmp_path).required if c.violations}
 
 
+@pytest.mark.slow
 @schemas
 def test_parts_of_a_correct_run_show_no_violation(tmp_path: Path, tag: str) -> None:
     cluster, path = failover(tag), tmp_path / "trace"

@@ -63,6 +63,7 @@ def terms(trace: Trace, row: int) -> Any:
     return fields.get("raft.log_from"), fields.get("raft.entry_terms"), fields.get("raft.log_known_from")
 
 
+@pytest.mark.slow
 def test_the_recording_of_the_library() -> None:
     path = corpus("raft/etcd_example.ndjson")
     assert FORMAT.can_read(path, path.read_bytes()[:65536])

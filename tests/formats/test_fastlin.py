@@ -25,6 +25,7 @@ def read(folder: Path, text: bytes) -> Trace:
     return trace
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["queue", "stack", "priorityqueue"])
 def test_every_recorded_history_is_read_whole(name: str) -> None:
     files = sorted(corpus(f"containers/{name}").glob("*.log"))
@@ -57,6 +58,7 @@ def test_operations_become_events(tmp_path: Path) -> None:
     ]
 
 
+@pytest.mark.slow
 def test_an_end_comes_before_a_start_at_the_same_time() -> None:
     """The source calls this history not linearizable: only so because 2 was enqueued before 1."""
     (trace,) = FORMAT.read(corpus("containers/queue/nonlin_simple_0.log"))

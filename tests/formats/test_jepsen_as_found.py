@@ -43,6 +43,7 @@ def anomalies(result: Result) -> set[str]:
     return {violation.anomaly for check in result.required for violation in check.violations}
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(("prefix", "gap"), [
     ("", "\t"), ("    ", "  "), ("> ", " "), ("", "\u00a0 "),
     ("INFO [2025-01-02 03:04:05,678] jepsen worker 0 - jepsen.util ", "\t"),

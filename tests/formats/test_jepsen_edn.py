@@ -55,6 +55,7 @@ def events(trace: Trace) -> list[tuple[str, str, dict[str, Any]]]:
     return rows
 
 
+@pytest.mark.slow
 def test_every_recorded_history_is_read_whole() -> None:
     counts: Counter[str] = Counter()
     for path in sorted(corpus("jepsen-edn").rglob("*.*")):
@@ -67,6 +68,7 @@ def test_every_recorded_history_is_read_whole() -> None:
     assert counts == {"invoke": 13106, "ok": 7356, "fail": 5372, "info": 250, "fault": 84}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["elle/paper-example", "elle/rw-register", "workloads/bank"])
 def test_both_notations_say_the_same(name: str) -> None:
     in_edn, in_json = (FORMAT.read(corpus(f"jepsen-edn/{name}.{ending}"))[0] for ending in ("edn", "json"))

@@ -35,6 +35,7 @@ def read(folder: Path, text: bytes) -> Trace:
     return trace
 
 
+@pytest.mark.slow
 def test_every_recorded_log_is_read_whole() -> None:
     kinds: Counter[str] = Counter()
     for path in sorted(corpus("jepsen-log").glob("*.log")):

@@ -46,6 +46,7 @@ def test_in_the_metadata_of_parquet(tmp_path: Path, entry: str, form: str, depth
     read_and_analyze(tmp_path / "t.parquet")
 
 
+@pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize("field", ["value", "vclock", "txn", "lamport", "other"])
 def test_in_a_field(tmp_path: Path, field: str, depth: int) -> None:
     (tmp_path / "run.jsonl").write_text(f'{EVENT}{{"process":"a","kind":"internal","{field}":{nested(depth)}}}\n')

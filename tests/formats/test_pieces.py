@@ -61,6 +61,7 @@ def file_of(data: bytes) -> Path:
     return MemoryPath.of_file(Path("odd"), data)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("read", "write"), [(recording.read, odd_texts.json_lines), (recording_csv.read, odd_texts.table)]
 )
@@ -70,6 +71,7 @@ def test_in_bulk_is_value_by_value(read: Reader, write: Callable[[int], bytes]) 
         assert outcome(read, path, piece, bulk=True) == outcome(read, path, piece), seed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("read", "write"),
     [(recording.read, odd_texts.json_lines), (recording_csv.read, odd_texts.table), (history.read, odd_texts.history)],

@@ -144,6 +144,7 @@ class TestReading:
         assert [trace.fields(row).get("vclock") for row in range(3)] == [[0, 1], [0, 2, 1], None]
         assert trace.set_aside.count == 1
 
+    @pytest.mark.slow
     def test_names_without_end_are_refused(self, tmp_path: Path) -> None:
         rows = [event(k, vclock={f"p{k}": 1}) for k in range(30_000)]
         with pytest.raises(TracekitError) as error:

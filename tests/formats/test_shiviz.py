@@ -50,6 +50,7 @@ def events(trace: Trace) -> list[tuple[str, object, object]]:
 WANT = [("a:0", "start", [1]), ("b:0", "hello", [1, 1]), ("a:1", "bye", [2])]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "entry", [e for e in manifest() if e["format"] == "shiviz" and "events" in e], ids=lambda e: e["path"]
 )
@@ -68,6 +69,7 @@ def test_stated_facts_are_found(entry: dict[str, Any]) -> None:
     assert "vector clocks start at 1" in trace.inferred
 
 
+@pytest.mark.slow
 def test_all_recorded_logs_are_read() -> None:
     traces = FORMAT.read(corpus("shiviz/multiple-comparison.log"))
     assert [(len(t), (t.path or "")[-2:], t.run.other["execution"]) for t in traces] == [

@@ -67,6 +67,7 @@ def test_damaged_protobuf(tmp_path: Path, data: bytes) -> None:
     survives(otlp_protobuf.FORMAT, tmp_path, data)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", WRITERS)
 def test_values_of_wrong_types(tmp_path: Path, name: str) -> None:
     write, format = WRITERS[name]
@@ -123,6 +124,7 @@ def test_exported_spans_come_back(tmp_path: Path) -> None:
 MAPPING = str(Path(__file__).parents[2] / "docs/examples/shop.toml")
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("writer", WRITERS)
 @pytest.mark.parametrize(("failed", "start", "read", "verdict"), [
     (False, 7, 2, Verdict.HOLDS), (False, 7, 1, Verdict.VIOLATED), (False, 5, 1, Verdict.HOLDS),
@@ -201,6 +203,7 @@ def test_coarse_or_skewed_clocks_are_never_a_violation(tmp_path: Path, drawn: li
     assert analyze(trace_of(tmp_path, spans[::-1])).verdict is not Verdict.VIOLATED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "spans"), [
     ("otlp-example", 1), ("jaeger-ui-otlp-in", 1), ("jaeger-export", 1), ("zipkin-skew", 4),
     ("zipkin-messaging-kafka", 28), ("zipkin-smartthings-oauth", 175),

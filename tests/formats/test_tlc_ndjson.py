@@ -32,6 +32,7 @@ def read(folder: Path, text: bytes) -> Trace:
     return trace
 
 
+@pytest.mark.slow
 def test_the_recorded_run_is_read_whole() -> None:
     path = corpus("shiviz/ewd998-tlc.ndjson")
     assert FORMAT.can_read(path, path.read_bytes()[: 1 << 16])

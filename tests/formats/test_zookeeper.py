@@ -72,6 +72,7 @@ def test_transactions_are_what_the_client_did() -> None:
     ]  # fmt: skip
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     ("change", "anomalies"),
     [

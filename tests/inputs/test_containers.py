@@ -47,6 +47,7 @@ def test_contents_past_the_limit_are_refused(pack, monkeypatch: pytest.MonkeyPat
     assert code == 2 and "TK117" in output and "10 times the size of the file" in output
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("pack", [tar, zipped, lambda files: tar(files, "w:gz")])
 def test_an_archive_is_a_folder(pack) -> None:
     files = {"runs/good/h.jsonl": FRESH, "runs/bad/h.jsonl.gz": gzip.compress(STALE), "runs/notes.txt": b"hello\n"}

@@ -21,6 +21,7 @@ def two_leaders() -> None:
         Path(name).write_text(f"{iso(at)} became candidate in term 1\n{iso(at + 5)} became leader in term 1\n")
 
 
+@pytest.mark.slow
 def test_every_command_takes_it() -> None:
     Path("h.csv").write_text(STALE)
     assert "exit 1" in run("analyze h.csv --from infer")
@@ -40,6 +41,7 @@ def test_standard_input_and_gzip() -> None:
     assert "both led term 1" in run("analyze - b.log.gz --from infer --join", Path("a.log").read_text())
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("option", ["", "--join", "--separate"])
 def test_several_logs(option: str) -> None:
     two_leaders()
@@ -48,6 +50,7 @@ def test_several_logs(option: str) -> None:
     assert ("exit 1" in at_once) == ("exit 1" in saved) == (option != "--separate")
 
 
+@pytest.mark.slow
 def test_each_kind_of_log_gets_a_draft_of_its_own() -> None:
     two_leaders()
     Path("h.csv").write_text(STALE)

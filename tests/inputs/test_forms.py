@@ -10,11 +10,13 @@ from tests.formats.logs import LOGS
 from tests.inputs.forms import FORMS, differences
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["jepsen-log", "mapped-text"])
 def test_every_form(name: str, tmp_path: Path) -> None:
     assert not list(differences(name, FORMS, tmp_path))
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("number", "name"), list(enumerate(LOGS)))
 def test_every_format(number: int, name: str, tmp_path: Path) -> None:
     forms = [list(FORMS)[(number + step) % len(FORMS)] for step in (0, len(FORMS) // 2)]

@@ -86,6 +86,7 @@ def _logs_of_cases() -> dict[Path, list[str]]:
     return logs
 
 
+@pytest.mark.slow
 def test_the_cases_at_random_cuts() -> None:
     compared, doubted = 0, set()
     for path, formats in _logs_of_cases().items():
@@ -119,6 +120,7 @@ def test_the_examples_of_mappings(log: str, toml: str) -> None:
         assert_same(path, formats, pieces)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", ["raft-lost-entry.jsonl", "raft-lost-entry.csv", "lock.jsonl"])
 def test_converted_samples_even_if_compressed(name: str) -> None:
     with pytest.raises(SystemExit):
@@ -185,6 +187,7 @@ def test_a_doubt_withdraws_a_pass() -> None:
     assert (tracekit.analyze(history).verdict, tracekit.analyze(doubted).verdict) == (Verdict.HOLDS, Verdict.UNKNOWN)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "lines",
     [
@@ -201,6 +204,7 @@ def test_histories(lines: list[str]) -> None:
     assert_same_however_cut(save("history.edn", lines))
 
 
+@pytest.mark.slow
 def test_the_log_of_a_test_and_the_history_beside_it() -> None:
     calls = [f"INFO jepsen.util - {k % 3}\t:{kind}\t:add\t{k}" for k in range(14) for kind in ("invoke", "ok")]
     reads = [f"INFO jepsen.util - 0\t:{kind}\t:read\t{value}" for kind, value in (("invoke", "nil"), ("ok", "91"))]
@@ -263,6 +267,7 @@ def test_computed_ends_are_moved_across_pieces() -> None:
     assert_same(path, formats, list(read_in_pieces(path, formats, 70_000)))
 
 
+@pytest.mark.slow
 def test_a_draft_is_part_of_the_state() -> None:
     path = next(path for path, formats in _logs_of_cases().items() if path.name == "app.log" and formats == ["infer"])
     drafted = draft_by_kind([path])

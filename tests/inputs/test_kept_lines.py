@@ -62,6 +62,7 @@ def assert_same(text, formats, size):
     assert meaning(sifted) == meaning(whole)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MAPPED)
 def test_real_logs_in_any_arrangement(name):
     reader = read_traces(REAL / name / "n1.log")[0].accounts[0].reader
@@ -69,6 +70,7 @@ def test_real_logs_in_any_arrangement(name):
         assert_same(text, [reader], 700)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("nodes", [(1, 2), (0, 0)])
 def test_busy_logs_in_any_arrangement(nodes):
     draw = random.Random(1)
@@ -87,6 +89,7 @@ def test_little_is_kept_and_it_can_be_restored():
     assert len(lines.text) < len(text) / 8
 
 
+@pytest.mark.slow
 def test_large_logs_that_are_rotated_and_compressed(capsys, monkeypatch):
     draw = random.Random(3)
     first, second = consul(1, {3: 2, 25: 3}, draw).splitlines(keepends=True), consul(2, {26: 3}, draw)

@@ -30,6 +30,7 @@ def pieces(names: str, read: int, times: tuple[str, ...] = TIMES) -> None:
     save({"m.toml": CALLS})
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("names", [
     "app.log.2.gz app.log.1 app.log", "app.log.10 app.log.9 app.log.8", "app.log.1 app.log.2 app.log",
     "app.2.log app.1.log app.log", "app.log-20260304.gz app.log-20260305 app.log",
@@ -133,6 +134,7 @@ def test_findings_point_into_the_right_file_after_the_nodes_are_joined(name: str
         assert int(number) <= len(Path(file).read_text().splitlines())
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("option", ["", "--join"])
 def test_numbered_files_that_may_be_nodes_do_not_pass_as_one_log(option: str) -> None:
     save({f"raft.log.{k}": f"2026-03-04T10:00:0{5 - k}Z became leader in term 1\n" for k in (1, 2)})

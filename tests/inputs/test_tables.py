@@ -39,6 +39,7 @@ def calls(*, stale: bool) -> pa.Table:
     })  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stale", [False, True])
 @pytest.mark.parametrize("format", [(), "infer", "m.toml", "csv.toml"])
 def test_own_columns_in_every_kind_of_table(format, stale: bool) -> None:
@@ -140,6 +141,7 @@ def test_the_extra_columns_of_operations_are_kept() -> None:
     assert [trace.fields(5)[name] for name in ("replica", "call.index", "tags")] == ["r2", 9, '{"a": 1}']
 
 
+@pytest.mark.slow
 def test_columns_that_only_happen_to_be_called_process_and_kind() -> None:
     rows = [("a", "send", "m1", 5), ("b", "recv", "m1", 2), ("b", "send", "m2", 3), ("a", "recv", "m2", 6)]
     frame = pd.DataFrame(rows, columns=["process", "kind", "msg_id", "lamport_ts"])
@@ -153,6 +155,7 @@ def as_csv(rows: list[list[object]], delimiter: str) -> str:
     return "".join(delimiter.join("" if cell is None else str(cell) for cell in row) + "\r\n" for row in rows)
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("delimiter", [",", ", ", ";", "\t", "|"])
 @pytest.mark.parametrize("above", ["", "\ufeff", "sep={0}\n", "Run 7 of the store{0}{0}\n{0}{0}\n"])
 def test_a_trace_as_a_spreadsheet_saves_it(above: str, delimiter: str) -> None:
@@ -164,6 +167,7 @@ def test_a_trace_as_a_spreadsheet_saves_it(above: str, delimiter: str) -> None:
     assert f"run.csv:{above.count(chr(10)) + 7}" in output
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("option", ["", "--from m.toml"])
 @pytest.mark.parametrize(("unit", "write"), [
     ("s", lambda k: f"{8 + k // 2},{k % 2 * 500:03}"),

@@ -40,6 +40,7 @@ def assert_counts(expected: list[str]) -> None:
         assert counts(feed(LOG, FORMATS, random_cuts(LOG, seed, 4), resume=True)[-1]) == expected
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("carried", "rows"), [(1, "1 row"), (2, "2 rows"), (1234, "1,234 rows")])
 def test_pieces_count_what_the_whole_log_does(carried: int, rows: str) -> None:
     write_log(carried)

@@ -23,6 +23,7 @@ def elections(second_term: int, template: str = "became {} in term {}") -> list[
 ETCD = "2026-03-04 11:00:00.000000 I | raft: {{node}} became {} at term {}"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("wrapper", WRAPPERS)
 @pytest.mark.parametrize("option", ["", "--from m.toml"])
 def test_each_source_is_a_process(wrapper: str, option: str) -> None:
@@ -32,6 +33,7 @@ def test_each_source_is_a_process(wrapper: str, option: str) -> None:
     assert code == 1 and "bad.log:2" in output and "bad.log:4" in output and "removed from each line" in output
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("wrapper", ["compose", "journald", "grep"])
 def test_a_saved_draft_reads_the_file_again(wrapper: str) -> None:
     save({"bad.log": wrapped(wrapper, elections(1))})
@@ -123,6 +125,7 @@ def test_a_logs_own_beginning_is_not_a_wrapper(text: str) -> None:
     assert not is_wrapped(text.encode())
 
 
+@pytest.mark.slow
 def test_a_line_that_may_have_been_shipped_twice_decides_nothing() -> None:
     said = [("n1", "sends m1 to n2, clock=1"), ("n2", "receives m1 from n1, clock=2")]
     lines = wrapped("journald", said).splitlines(keepends=True)
@@ -150,6 +153,7 @@ def test_containers_of_several_hosts_may_share_a_name() -> None:
     assert code == 1 and "east and west both led term 1" in output
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("option", ["", "--from m.toml"])
 @pytest.mark.parametrize("prefixes", [
     ("alpha  | ", "bravo  | "), ("#5 building\n" * 9 + "db-1  | ", "db-2  | "),

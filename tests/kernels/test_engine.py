@@ -154,6 +154,7 @@ def test_if_llvm_fails_kernels_are_interpreted(
     assert not runs_compiled(MUCH) and "(not permitted). It uses Python instead" in caplog.text
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("tested", ["TESTED_PLATFORMS", "TESTED_VERSIONS"])
 def test_elsewhere_a_child_process_tries_machine_code_first(
     tested: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture

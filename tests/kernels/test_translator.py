@@ -39,6 +39,7 @@ def compiled(function, *arguments):
     return MachineCode(function, compile_kernel(function, signature(arguments)))
 
 
+@pytest.mark.sweep(quick=20)
 @pytest.mark.parametrize("expression", [
     "a + b", "a - b", "a * b", "a // b", "a % b", "a & b", "a | b", "a ^ b", "a << (b & 127)", "a >> (b & 127)", "-a",
     "~a", "not a", "a and b", "a or b", "a < b", "a <= b", "a > b", "a >= b", "a == b", "a != b", "-2 < a <= b != 3",
@@ -127,6 +128,7 @@ def random_block(draw, depth, in_loop=False):
     return "\n".join(statements)
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("seed", range(40))
 def test_random_programs(define, seed):
     draw = random.Random(seed)

@@ -62,6 +62,7 @@ def analyze(log: Log, messages: list[str], folder: Path, more: str = "") -> Resu
     return tracekit.analyze(path, format=format)
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(("log", "message"), EVENTS, ids=[message for _, message in EVENTS])
 def test_a_possible_event_blocks_a_pass_until_it_is_dismissed(log: Log, message: str, tmp_path: Path) -> None:
     result = analyze(log, [message], tmp_path)
@@ -110,6 +111,7 @@ LAYOUTS = {
 }
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_all_of_a_json_file_is_read(layout: str, tmp_path: Path) -> None:
     path, format = LOGS["mapped-jsonl"].store([Line(LAYOUTS[layout])], tmp_path)

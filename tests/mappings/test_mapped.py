@@ -40,6 +40,7 @@ def fields(trace: Trace) -> list[dict[str, Any]]:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "mapping", "kinds", "aside"), [
     ("raft/etcd-raft-ok.jsonl.gz", "etcd-raft",
      {"internal": 18074, "send": 14598, "receive": 9159, "crash": 199, "restart": 198}, 0),
@@ -59,6 +60,7 @@ def test_recorded_systems_are_read_whole(name: str, mapping: str, kinds: dict[st
     assert trace.set_aside.count == aside
 
 
+@pytest.mark.slow
 def test_the_raft_recording_says_what_the_checks_need() -> None:
     (trace,) = read_mapped(corpus("raft/etcd-raft-ok.jsonl.gz"), MAPPINGS / "etcd-raft.toml")
     change = trace.find("etcd-raft-ok.jsonl.gz:6")

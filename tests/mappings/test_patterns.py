@@ -95,6 +95,7 @@ def test_an_unusable_pattern_is_explained(pattern: str, words: str) -> None:
     assert caught.value.code == "TK203"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("log", ["a" * 60 + "!\n", ("a" * 20 + "!\n") * 5000], ids=["one line", "many lines"])
 def test_running_out_of_time_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, log: str) -> None:
     monkeypatch.setattr(patterns, "TIME_LIMIT_S", 0.1)
@@ -122,6 +123,7 @@ def test_colours_stay_only_if_a_pattern_names_them(tmp_path: Path, pattern: str)
     assert read(tmp_path, "\x1b[32mn1\x1b[0m up\n", f"[text]\npattern = '{pattern}'\n" + EVENT).processes == ("n1",)
 
 
+@pytest.mark.slow
 def test_the_backtracking_engine_is_imported_only_when_needed() -> None:
     code = (
         "import sys, tracekit.mappings.patterns as p; p.compile_pattern('a{,8}', ''); sys.exit('regex' in sys.modules)"

@@ -29,6 +29,7 @@ def violated(trace: Trace, family: str) -> dict[str, int]:
     return {name: r.violations_total for name, r in results.items() if r.verdict is Verdict.VIOLATED}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "want"), [
     ("ok", {}), ("fig8", {"raft.commit-current-term": 40}), ("losevote", {"raft.one-vote-per-term": 2}),
 ])  # fmt: skip
@@ -37,12 +38,14 @@ def test_recordings_of_the_etcd_raft_library(name: str, want: dict[str, int]) ->
     assert violated(trace, "raft") == want
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("version", "want"), [("0.3.10", {"raft.commit-index-monotonic": 8}), ("0.3.17", {})])
 def test_recordings_of_pysyncobj(version: str, want: dict[str, int]) -> None:
     (trace,) = read_mapped(corpus(f"pysyncobj/pysyncobj-{version}.jsonl"), MAPPINGS / "pysyncobj.toml")
     assert violated(trace, "raft") == want
 
 
+@pytest.mark.slow
 def test_recorded_vector_clocks_hold() -> None:
     for path in sorted(corpus("shiviz").glob("*.log")):
         for trace in SHIVIZ.read(path):

@@ -41,6 +41,7 @@ def test_bounds_and_outcomes(statements: str, expected: str) -> None:
     assert [f"{Kind(kind).label}:{some}" for kind, some in zip(trace.kind, steps, strict=True)] == expected.split()
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("change", "end", "expected"),
     [("n = 12", "COMMIT", "Lost update"), ("n = 12", "ROLLBACK", "exit 0"), ("n = n + 2", "COMMIT", "exit 3"),

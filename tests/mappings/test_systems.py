@@ -47,17 +47,20 @@ def lines(layout: str, *messages: str) -> str:
     return "".join(layout.replace("TIME", f"10:00:{int(at):02}").replace("TEXT", text) + "\n" for at, _, text in parts)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", HEALTHY)
 def test_a_real_failover_holds(name: str, tmp_path: Path) -> None:
     assert outcome(tmp_path, *real(name)) == 0
     assert analyzed(tmp_path, "".join(reversed(real(name)))).exit_code == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["patroni-paused", "kubernetes-paused"])
 def test_a_paused_leader_overlaps_with_its_successor(name: str, tmp_path: Path) -> None:
     assert outcome(tmp_path, *real(name)) == {OVERLAP}
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("name", "old", "new", "anomaly"),
     [
@@ -78,6 +81,7 @@ def test_a_planted_bug(name: str, old: str, new: str, anomaly: str, tmp_path: Pa
     assert isinstance(found, set) and anomaly in found
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("name", "line"),
     [
@@ -95,12 +99,14 @@ def test_a_damaged_or_unknown_line_about_leadership_blocks_a_pass(name: str, lin
     assert analyzed(tmp_path, f"{first}{line}\n", *others).exit_code == 3
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("name", HEALTHY)
 def test_a_log_that_is_quoted_twice_is_one_server(name: str, tmp_path: Path) -> None:
     logs = real(name)
     assert analyzed(tmp_path, "".join([*logs, *logs[:2]])).exit_code == 0
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("name", ["mongodb", "nomad", "patroni", "sentinel", "zookeeper"])
 def test_logs_that_were_sorted_by_time_raise_no_alarm(name: str, tmp_path: Path) -> None:
     merged = sorted("".join(real(name)).splitlines(True), key=lambda line: re.findall(r"\d\d:\d\d:[\d.,]+", line)[0])
@@ -160,6 +166,7 @@ def tikv(second: int, said: str, peer: int, more: str = "") -> str:
     return lines(TIKV, f'{second} ["{said}"] {more}[raft_id={peer}] [region_id={peer // 10}]')
 
 
+@pytest.mark.slow
 def test_raft_rs(tmp_path: Path) -> None:
     def vote(second: int, candidate: int, sort: str) -> str:
         said = f"[logterm: 5, index: 5, vote: 0] cast vote for {candidate} [logterm: 5, index: 5] at term 6"
@@ -185,6 +192,7 @@ def kraft(node: int, *messages: str) -> str:
     return lines(layout, *messages)
 
 
+@pytest.mark.slow
 def test_kraft(tmp_path: Path) -> None:
     leads = "2 Leader(localReplicaKey=ReplicaKey(id=1), epoch=5, epochStartOffset=0) from Voted(epoch=4, votedId=3)"
     one = kraft(1, "1 CandidateState(localId=1, epoch=5, retries=1) from Unattached(epoch=4, voters=[1, 2, 3])", leads)
@@ -202,6 +210,7 @@ def test_kraft(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(
     "layout",
     [
@@ -249,6 +258,7 @@ KLOG = "I0324 TIME.000000       1 leaderelection.go:245] TEXT"
 TRIES, GETS = "attempting to acquire leader lease ns/a...", "successfully acquired lease ns/a"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("first", "expected"),
     [
@@ -319,6 +329,7 @@ def test_the_newest_line_may_come_first(tmp_path: Path) -> None:
     assert analyzed(tmp_path, *logs).exit_code == 1
 
 
+@pytest.mark.slow
 def test_lines_without_times(tmp_path: Path) -> None:
     untimed = [re.sub(r"(?m)^ *\S+Z ", "", log) for log in real("nomad")]
     assert analyzed(tmp_path, *untimed).exit_code == 0

@@ -40,6 +40,7 @@ def rows(turn: str, *, stale: bool, at: float) -> list[str]:
     return [f"{call},{stamp(2 * k)},{stamp(2 * k + 1)}" for k, call in enumerate(calls)]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("turn", TURNS)
 @pytest.mark.parametrize("at", [3.5, 8.5, 9.5], ids=["between calls", "within a call", "before a new client"])
 def test_clocks_that_turn(turn: str, at: float) -> None:
@@ -68,6 +69,7 @@ def test_a_run_of_several_days() -> None:
     assert check(mapping("%H:%M"), calls, ["bob,get,x,1,08:00,08:01"]).exit_code == 3, "on which day?"
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("unit", "times"), [
     ("%H:%M:%S", ["10:00:00", "10:00:10", "10:00:05"]), ("s", [100, 110, 105]),
     ("%H:%M:%S", ["02:59:40", "02:59:50", "02:00:05"]),

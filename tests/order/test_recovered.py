@@ -270,6 +270,7 @@ def test_networkx_has_the_same_relation(rows: list[Row]) -> None:
         assert closure.has_edge(hb.trace.event(i), hb.trace.event(j)) == bool(hb.precedes(i, j))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "events", "processes", "edges"),
     [("chord.log", 1235, 8, 541), ("facebook.log", 47, 4, 23), ("simple-reliable-broadcast.log", 39, 3, 16)],

@@ -26,6 +26,7 @@ SHORT = ("--duration", "300ms", "--timeout", "60s")
 CLIENT = ROOT / "docs/examples/client.py"
 
 
+@pytest.mark.slow
 def test_all_faults_in_one_run(capsys: pytest.CaptureFixture[str]) -> None:
     require("etcd")
     assert tracekit(*ETCD, "--duration", "1s", "--rate", 50) == 0
@@ -34,6 +35,7 @@ def test_all_faults_in_one_run(capsys: pytest.CaptureFixture[str]) -> None:
     assert "1 process crashed" in " ".join(capsys.readouterr().out.split())
 
 
+@pytest.mark.slow
 def test_a_running_server_keeps_its_data_and_its_password(monkeypatch: pytest.MonkeyPatch) -> None:
     require("redis")
     with RedisCluster(1) as cluster:
@@ -68,6 +70,7 @@ def test_a_client_of_ones_own(monkeypatch: pytest.MonkeyPatch) -> None:
     assert code == 0 and data
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("setpriv"), reason="needs Linux")
 @pytest.mark.parametrize("number", [s for s in signal.Signals if s.name in ("SIGINT", "SIGTERM", "SIGKILL")])
 def test_a_signal_leaves_no_server(number: signal.Signals, scratch: Path) -> None:

@@ -47,6 +47,7 @@ def broken_levels(trace: Trace) -> list[str]:
     return [level for level, code in codes.items() if code]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("level", "name", "broken"),
     [
@@ -71,6 +72,7 @@ def test_sqlite_is_serializable(name: str) -> None:
     assert not broken_levels(trace) and events(trace)[-1]["kind"] == "fail"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("level", "code"), [("read-committed", 1), ("repeatable-read", 0)])
 @pytest.mark.parametrize("name", WORKLOADS)
 def test_each_workload_tells_the_levels_apart(name: str, level: str, code: int, postgres: PostgresCluster) -> None:
@@ -96,6 +98,7 @@ def test_each_workload_tells_the_levels_apart(name: str, level: str, code: int, 
     assert analyze(history.trace(), expect="strong-session-snapshot" if name == "long-fork" else None).exit_code == code
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("when", "trouble", "kind", "connected"),
     [
@@ -131,6 +134,7 @@ def test_a_commit_that_sqlite_refuses_does_not_ride_on_the_next() -> None:
         assert session.perform(Transaction(Step("read_list", "x"))).value == [Step("read_list", "x", [])]
 
 
+@pytest.mark.slow
 def test_postgres_needs_its_password(postgres: PostgresCluster, capsys: pytest.CaptureFixture[str]) -> None:
     assert tracekit("record", "postgres", "--url", f"postgres://tracekit:guess@{postgres.endpoint('n1')}/postgres") == 2
     error = capsys.readouterr().err
@@ -148,6 +152,7 @@ def test_the_command_for_sqlite() -> None:
     assert read_trace("history.parquet").run.claims == ("isolation.serializable",)
 
 
+@pytest.mark.slow
 def test_the_command_for_postgres_crashes_it() -> None:
     require("postgres")
     assert tracekit(*POSTGRES, *SHORT) == 0

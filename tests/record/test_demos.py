@@ -11,6 +11,8 @@ from tests.manual import commands
 from tests.record.support import ROOT, require, tracekit
 from tracekit.record.demos import NAMES
 
+pytestmark = pytest.mark.slow
+
 PAGE = (ROOT / "docs/learn/case-studies/README.md").read_text("utf-8")
 STORIES = {commands(section)[0].line.split()[-1]: section for section in PAGE.split("\n## ")[1:]}
 

@@ -33,6 +33,7 @@ pytestmark = pytest.mark.usefixtures("scratch")
 SHORT = ("--duration", "300ms", "--timeout", "60s", "--clients", 3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("driver", ["psycopg", "pg8000"])
 def test_nothing_stays_on_a_pooled_connection(driver: str, postgres: PostgresCluster) -> None:
     def state() -> list[Any]:
@@ -93,6 +94,7 @@ def all_keys(client: Any) -> Any:
     return client("KEYS", "*") if isinstance(client, redis.RedisClient) else sorted(client._zk.get_children("/"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("system", [etcd.SYSTEM, redis.SYSTEM, zookeeper.SYSTEM], ids=lambda system: system.name)
 def test_keys_are_deleted_even_after_ctrl_c(system: System) -> None:
     require(system.name)
@@ -141,6 +143,7 @@ def test_a_late_read_does_not_see_the_deletion_and_a_failed_deletion_is_reported
     assert said[-1] == f"the keys {history.prefix}* may remain on here: OSError: disk full"
 
 
+@pytest.mark.slow
 def test_a_server_is_removed_with_its_children_despite_ctrl_c(scratch: Path) -> None:
     class Wrapped(redis.RedisCluster):
         def command(self, node: str) -> list[str]:

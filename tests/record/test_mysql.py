@@ -22,7 +22,7 @@ from tracekit.record.demos.postgres import RACES, race
 from tracekit.record.history import History, Session
 from tracekit.trace.run import Run
 
-pytestmark = pytest.mark.usefixtures("scratch")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("scratch")]
 LEVEL = "repeatable-read"
 
 

@@ -40,6 +40,7 @@ def run_shop(folder: Path, endpoint: str, *options: str) -> None:
     subprocess.run([sys.executable, ROOT / "docs/examples/shop.py", *options], cwd=folder, env=environment, check=True)
 
 
+@pytest.mark.slow
 def test_the_stale_cache_of_the_shop_is_found(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "tracekit", "record", "otlp", "--port", "0", "--then", "analyze"]
     output = tmp_path / "spans.parquet"
@@ -65,6 +66,7 @@ def test_the_stale_cache_of_the_shop_is_found(tmp_path: Path) -> None:
     assert MAPPING.read_text() in (ROOT / "docs/guides/spans.md").read_text("utf-8")
 
 
+@pytest.mark.slow
 def test_the_commands_of_the_page(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     record, shop, *analyses = commands((ROOT / "docs/guides/spans.md").read_text("utf-8"))
     (tmp_path / "docs").symlink_to(ROOT / "docs")
@@ -88,6 +90,7 @@ def test_the_commands_of_the_page(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
         assert analysis.accepts(done.returncode) and shows(analysis.shown, done.stdout), done.stderr + done.stdout
 
 
+@pytest.mark.slow
 def test_the_shop_is_correct_without_its_cache(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     with Receiver(tmp_path / "spans.pb", 0) as receiver:
         run_shop(tmp_path, receiver.endpoint)
@@ -170,6 +173,7 @@ def test_what_http_allows_is_accepted(tmp_path: Path) -> None:
     assert receiver.path.read_bytes() == b"".join(map(request, range(1, 6))) + LOSS_MARK
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("is_first", [True, False])
 @pytest.mark.parametrize(("options", "verdict"), [
     ({"Content_Encoding": "zstd"}, Verdict.UNKNOWN), ({"Content_Encoding": "gzip"}, Verdict.UNKNOWN),
@@ -238,6 +242,7 @@ def capped_receiver(path: Path, total: int) -> Iterator[tuple[int, subprocess.Po
             process.kill()
 
 
+@pytest.mark.slow
 def test_a_request_just_past_the_limit_is_refused(tmp_path: Path) -> None:
     refusal = (413, "the request is larger than 64 MiB; export smaller batches")
     fits, too_large = request(1, MAX_REQUEST_BYTES), request(2, MAX_REQUEST_BYTES + 1)
@@ -252,6 +257,7 @@ def test_a_request_just_past_the_limit_is_refused(tmp_path: Path) -> None:
     assert (tmp_path / "spans.pb").read_bytes() == request(1) * 2 + LOSS_MARK + request(3)
 
 
+@pytest.mark.slow
 def test_a_full_recording_ends_and_keeps_its_spans(tmp_path: Path) -> None:
     """The limit is lowered, so that the test need not write gigabytes."""
     kept = request(1) + request(2)

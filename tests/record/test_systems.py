@@ -54,6 +54,7 @@ def write(system: System, cluster: Cluster, node: str, timeout: float) -> str:
         return session.perform(Call("write", "x", 1)).kind
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("system", [etcd.SYSTEM, redis.SYSTEM, zookeeper.SYSTEM], ids=lambda system: system.name)
 def test_workloads_and_faults(system: System) -> None:
     require(system.name)
@@ -74,6 +75,7 @@ def test_workloads_and_faults(system: System) -> None:
                 assert write(system, cluster, old, WAIT_LIMIT_S) == "fail"
 
 
+@pytest.mark.slow
 def test_a_command_that_times_out_is_unknown_and_takes_effect_once() -> None:
     require("redis")
     with redis.RedisCluster(1) as cluster:
@@ -85,6 +87,7 @@ def test_a_command_that_times_out_is_unknown_and_takes_effect_once() -> None:
         assert cluster.wait_for("the append", lambda: cluster.ask("n1", "LLEN", f"{history.prefix}x")) == 1
 
 
+@pytest.mark.slow
 def test_a_redis_cluster_is_followed_to_the_node_with_the_key() -> None:
     require("redis")
     with ShardedRedis() as cluster:
@@ -112,6 +115,7 @@ def test_a_redis_cluster_is_followed_to_the_node_with_the_key() -> None:
         assert [session.perform(Call("write", "x", value)).kind for value in (3, 4)] == ["info", "fail"]
 
 
+@pytest.mark.slow
 def test_a_proxy_delays_both_ways_and_loses_nothing_in_a_partition() -> None:
     require("redis")
     with redis.RedisCluster(2) as cluster:
@@ -130,6 +134,7 @@ def test_a_proxy_delays_both_ways_and_loses_nothing_in_a_partition() -> None:
                 assert link.recv(100) == b":2\r\n" and time.monotonic() - sent >= 0.1
 
 
+@pytest.mark.slow
 def test_a_server_that_does_not_start_is_quoted_and_the_others_are_stopped() -> None:
     class Misconfigured(redis.RedisCluster):
         def command(self, node: str) -> list[str]:

@@ -58,11 +58,13 @@ def judged(name: str, seed: int, loses: float = 0) -> Result:
     return analyze(history.trace())
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("name", WORKLOADS)
 def test_a_correct_store_is_never_blamed(name: str) -> None:
     assert [judged(name, seed).exit_code for seed in range(4)] == [0] * 4
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("name", WORKLOADS)
 def test_lost_writes_are_found(name: str) -> None:
     assert judged(name, 1, loses=0.4).exit_code == 1

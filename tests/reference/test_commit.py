@@ -274,6 +274,7 @@ class TestThreePhaseCommit:
         assert bench.hear("n3", three.DecisionResponse("t", "uncertain", True)).noted["decision"] == decision
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BOTH)
 @pytest.mark.parametrize("seed", range(4))
 def test_a_correct_run_breaks_no_rule(name: str, seed: int) -> None:
@@ -285,6 +286,7 @@ def test_a_correct_run_breaks_no_rule(name: str, seed: int) -> None:
     assert {rule: broken(run) for rule, broken in rules.items()} == {rule: set() for rule in rules}
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(("name", "fault"), [(n, fault) for n, p in BOTH.items() for fault in p.faults])
 def test_every_fault_is_tolerated(name: str, fault: str) -> None:
     protocol = BOTH[name]
@@ -295,6 +297,7 @@ def test_every_fault_is_tolerated(name: str, fault: str) -> None:
     assert not result.broken_assumptions
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", BOTH)
 def test_faults_that_break_an_assumption_break_nothing_else(name: str) -> None:
     """The nodes go on, whatever comes; what they break is told beside what the checks find."""
@@ -305,6 +308,7 @@ def test_faults_that_break_an_assumption_break_nothing_else(name: str) -> None:
         assert all(c.verdict is not Verdict.UNKNOWN for c in analyze(trace).required)
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("name", "mutant"), [(n, m.name) for n, p in BOTH.items() for m in p.mutants])
 def test_every_mutant_is_caught_within_ten_seeds(name: str, mutant: str) -> None:
     protocol = BOTH[name]
@@ -363,6 +367,7 @@ def test_other_networks_break_an_assumption_of_three_phase_commit(network: str) 
     assert "--network" not in (THREE.simulate(Simulation(4, 0, "sync", operations=1), None).run.command or "")
 
 
+@pytest.mark.slow
 def test_a_partition_breaks_three_phase_commit_and_is_said_so() -> None:
     """What the book warns of: after a partition, both sides elect a coordinator."""
     verdicts = []

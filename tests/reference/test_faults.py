@@ -80,6 +80,7 @@ time = "-2s"
 """
 
 
+@pytest.mark.slow
 def test_a_schedule_from_a_file_happens_at_its_times(tmp_path: Path) -> None:
     path = written(tmp_path, SCRIPT)
     trace = RAFT.simulate(Simulation(5, 1, faults=(path,), operations=2000, settings={"membership": "none"}), None)
@@ -130,6 +131,7 @@ def test_a_file_that_is_no_schedule(text: str, code: str, words: str, tmp_path: 
     assert words in str(caught.value)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", designs())
 def test_the_schedule_that_help_shows_is_one_for_every_protocol(name: str, tmp_path: Path) -> None:
     file = tmp_path / "faults.toml"

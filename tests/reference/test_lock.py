@@ -234,6 +234,7 @@ def held_at_once(rows: list[dict[str, Any]], begin: str, ends: set[str]) -> bool
     return False
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("seed", range(6))
 def test_a_correct_run_of_the_service(seed: int) -> None:
     trace = LOCK.simulate(Simulation((3, 1, 5)[seed % 3], seed, NETWORKS[seed // 2], operations=100), None)
@@ -244,6 +245,7 @@ def test_a_correct_run_of_the_service(seed: int) -> None:
     assert examined["lock.lease"]["leases"] >= 20
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("fault", LOCK.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = LOCK.simulate(Simulation(3, 3, faults=(fault,), operations=80), None)
@@ -270,6 +272,7 @@ def test_lamports_sections_exclude_each_other() -> None:
     assert held_at_once(rows_of(broken), "lock.grant", {"lock.release"})
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("protocol", "mutant", "caught_by"), MUTANTS, ids=lambda v: v if isinstance(v, str) else "")
 def test_a_mutant_is_caught(protocol: Any, mutant: str, caught_by: str) -> None:
     """Within few seeds; rarer ones begin at a seed that shows them."""

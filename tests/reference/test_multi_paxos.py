@@ -220,6 +220,7 @@ def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
     assert sum(row.get("name") == "smr.apply" for row in rows) >= 8
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(6))
 def test_a_correct_run_passes_what_it_claims(seed: int) -> None:
     trace = PROTOCOL.simulate(Simulation((5, 3, 1, 2)[seed % 4], seed, NETWORKS[seed % 3], operations=150), None)
@@ -228,6 +229,7 @@ def test_a_correct_run_passes_what_it_claims(seed: int) -> None:
     assert trace.is_kind(Kind.OK).sum() > 50
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = PROTOCOL.simulate(Simulation(3, 3, faults=(fault,), operations=120), None)
@@ -246,6 +248,7 @@ def test_a_run_without_operations_breaks_no_rule(nodes: int) -> None:
 SLOW_TO_SHOW = {"forget-session": 400, "local-reads": 400}
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mutant", BUGS)
 def test_every_mutant_is_caught_by_its_check_within_twenty_seeds(mutant: str) -> None:
     for seed in range(20):

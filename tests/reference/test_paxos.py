@@ -175,6 +175,7 @@ def test_a_correct_run_passes_what_it_claims(seed: int) -> None:
     assert trace.is_kind(Kind.OK).sum() > 120
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = PROTOCOL.simulate(Simulation(5, 3, faults=(fault,), operations=200), None)
@@ -196,6 +197,7 @@ def test_every_instance_that_a_client_was_told_of_has_one_value() -> None:
     assert all(len(values) == 1 for values in told.values())
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mutant", BUGS)
 def test_every_mutant_is_caught_by_its_check_within_twenty_seeds(mutant: str) -> None:
     for seed in range(20):

@@ -247,12 +247,14 @@ def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
     assert sum(row["name"] == "pbft.execute" for row in rows) >= 8
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     result = analyze(PROTOCOL.simulate(Simulation(4, 3, faults=(fault,), operations=50), None))
     assert result.verdict is Verdict.HOLDS, [(c.check, c.reasons, c.violations[:1]) for c in result.required]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("strategy", "nodes"), [*((strategy, 4) for strategy in STRATEGIES), ("equivocate", 7)])
 def test_every_strategy_of_f_byzantine_replicas_is_tolerated(strategy: str, nodes: int) -> None:
     trace = PROTOCOL.simulate(Simulation(nodes, 1, operations=30, settings={"byzantine": strategy}), None)
@@ -270,6 +272,7 @@ def test_one_more_than_f_break_agreement_and_the_assumption_is_named() -> None:
     assert {violation.broken_assumption for violation in result.violations} == set(result.broken_assumptions)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mutant", BUGS)
 def test_every_mutant_is_caught_by_its_check_within_ten_seeds(mutant: str) -> None:
     for seed in range(10):

@@ -24,6 +24,7 @@ NAMES = sorted(protocols())
 MUTANTS = [(name, mutant.name) for name in NAMES for mutant in protocols()[name].mutants]
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("name", NAMES)
 @pytest.mark.parametrize("network", NETWORKS)
 def test_a_correct_run_holds(name: str, network: str) -> None:
@@ -34,6 +35,7 @@ def test_a_correct_run_holds(name: str, network: str) -> None:
     assert any(" needs a " in told for told in result.broken_assumptions) == (network not in protocol.networks)
 
 
+@pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize("name", NAMES)
 @pytest.mark.parametrize("operations", [0, 1])
 def test_a_tiny_run_holds(name: str, operations: int) -> None:
@@ -43,6 +45,7 @@ def test_a_tiny_run_holds(name: str, operations: int) -> None:
     assert result.exit_code == 0 or (not operations and is_only_untested(result)), result
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("name", NAMES)
 def test_the_same_seed_makes_the_same_trace(name: str) -> None:
     simulation = Simulation(protocols()[name].default_nodes, 4, operations=30)
@@ -58,6 +61,7 @@ def test_claims_name_checks(name: str) -> None:
         assert select_checks(claim)
 
 
+@pytest.mark.sweep(quick=20)
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)
 def test_a_mutant_claims_what_the_correct_protocol_claims(name: str, mutant: str) -> None:
     protocol = protocols()[name]
@@ -69,6 +73,7 @@ def test_a_mutant_claims_what_the_correct_protocol_claims(name: str, mutant: str
     assert any(bug.caught_by in select_checks(claim) for claim in trace.run.claims or ())
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("name", "mutant"), [pair for pair in MUTANTS if pair[0] in ("ben-or", "dht")])
 def test_the_first_finding_blames_the_mutant(name: str, mutant: str) -> None:
     """The other protocols have this test in their own files."""
@@ -83,6 +88,7 @@ def test_the_first_finding_blames_the_mutant(name: str, mutant: str) -> None:
     pytest.fail(f"{mutant} was not caught within 20 seeds")
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("name", NAMES)
 def test_everything_that_is_recorded_is_in_the_vocabulary(name: str) -> None:
     trace = protocols()[name].simulate(Simulation(protocols()[name].default_nodes, 2, operations=60), None)

@@ -34,6 +34,7 @@ def run(seed: int, network: str = "async", faults: tuple[str, ...] | None = None
     return simulate(Simulation(nodes, seed, network, faults, operations=200))
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(10))
 def test_a_correct_run_breaks_no_rule(seed: int) -> None:
     rows = rows_of(run(seed, NETWORKS[seed % 3]))
@@ -41,6 +42,7 @@ def test_a_correct_run_breaks_no_rule(seed: int) -> None:
     assert stale_reads(rows) == []
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = run(3, faults=(fault,))
@@ -51,6 +53,7 @@ def test_every_fault_is_tolerated(fault: str) -> None:
     assert f"fault.{fault}" in seen or (fault == "crash" and "raft.crash" in seen)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("nodes", [1, 2, 3, 4, 7])
 def test_clusters_of_other_sizes(nodes: int) -> None:
     trace = run(1, nodes=nodes)
@@ -61,6 +64,7 @@ def test_clusters_of_other_sizes(nodes: int) -> None:
 ORACLE = {"consistency.linearizable": "stale-read"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [
@@ -80,6 +84,7 @@ def test_other_settings_break_no_rule_either(settings: dict[str, str]) -> None:
     assert ("raft.take_snapshot" in names) == (settings.get("compaction") != "never")
 
 
+@pytest.mark.slow
 def test_what_the_extensions_are_about_happens_in_runs() -> None:
     rows = [row for seed in range(4) for row in rows_of(run(seed, NETWORKS[seed % 3]))]
     names = {row["name"] for row in rows if "name" in row}
@@ -114,6 +119,7 @@ SEEDS = {
 """A seed at which each mutant shows in a short run; more seeds and longer runs are the sweep's."""
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mutant", BUGS)
 def test_every_mutant_breaks_its_rule_and_its_check_finds_it(mutant: str) -> None:
     rule = BUGS[mutant].mutant.caught_by
@@ -126,6 +132,7 @@ def test_every_mutant_breaks_its_rule_and_its_check_finds_it(mutant: str) -> Non
     assert_blamed(trace, mutant, result)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mutant", BUGS)
 def test_what_gives_a_bug_its_opportunity_breaks_nothing_by_itself(mutant: str) -> None:
     """The faults, clients and settings of a mutant, and correct nodes."""
@@ -172,6 +179,7 @@ def test_written_values_are_unique() -> None:
     assert len(values) == len(set(values)) > 50
 
 
+@pytest.mark.slow
 def test_a_cas_may_fail_and_may_succeed() -> None:
     ends = [row["kind"] for row in rows_of(simulate(Simulation(5, 1, faults=()))) if row.get("f") == "cas"]
     assert ends.count("ok") > 20

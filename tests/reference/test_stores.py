@@ -340,6 +340,7 @@ def same_updates_same_state(rows: list[dict[str, Any]]) -> bool:
     return all(len(digests) == 1 for digests in states.values())
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("seed", range(6))
 def test_a_correct_run_keeps_what_the_store_claims(store: str, seed: int) -> None:
@@ -355,6 +356,7 @@ def test_a_correct_run_keeps_what_the_store_claims(store: str, seed: int) -> Non
     assert trace.run.quiescent is True
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("fault", protocols()["abd"].faults)
 def test_every_fault_is_tolerated(store: str, fault: str) -> None:
@@ -363,6 +365,7 @@ def test_every_fault_is_tolerated(store: str, fault: str) -> None:
     assert converged(rows_of(trace))
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("nodes", [2, 5])
 def test_other_numbers_of_servers(store: str, nodes: int) -> None:
@@ -400,6 +403,7 @@ in which nobody reads a value before it is written, so no store can fail it.
 """
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("store", "rung"), ABOVE)
 def test_a_store_is_on_its_rung_and_on_no_higher_one(store: str, rung: str) -> None:
     verdicts = (analyze(run(store, seed), check=[rung]).verdict for seed in range(20))
@@ -423,6 +427,7 @@ def test_every_mutant_has_its_seed() -> None:
     assert set(CAUGHT) == {(store, mutant.name) for store in STORES for mutant in protocols()[store].mutants}
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("store", "mutant"), CAUGHT)
 def test_every_mutant_is_caught_by_the_check_that_it_names(store: str, mutant: str) -> None:
     trace = run(store, CAUGHT[store, mutant], mutant)

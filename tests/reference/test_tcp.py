@@ -32,6 +32,8 @@ from tracekit.results import Verdict
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 
+pytestmark = pytest.mark.slow
+
 RAFT = protocols()["raft"]
 SCHEDULES = Path(__file__).parent / "schedules"
 OTHERS = [name for name, protocol in protocols().items() if "tcp" in protocol.transports and name != "raft"]

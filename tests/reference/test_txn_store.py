@@ -28,6 +28,7 @@ PAGE = (Path(__file__).parents[2] / "docs/guides/simulating.md").read_text()
 X, Y = Span(0, 0), Span(1, 1)
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("control", CONTROLS)
 @pytest.mark.parametrize("faults", [("crash", "partition"), ("loss", "duplication", "reordering")], ids=",".join)
 def test_under_faults_claims_hold_commits_last_and_no_lock_is_left(control: str, faults: tuple[str, ...]) -> None:
@@ -43,6 +44,7 @@ def test_under_faults_claims_hold_commits_last_and_no_lock_is_left(control: str,
     assert stored == {(key, value) for one in commits for f, key, value in json.loads(one.response.value) if f == "w"}
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("name", DESIGN.bugs)
 def test_a_mutant_shows_its_anomaly_and_keeps_a_weaker_level(name: str) -> None:
     (row,) = re.findall(rf"^\| `{name}` (.*)", PAGE, re.MULTILINE)

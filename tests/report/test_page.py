@@ -68,6 +68,7 @@ def test_without_scripts_everything_found_can_be_read(browser: Any, files: dict[
         assert assumed in shown
 
 
+@pytest.mark.slow
 def test_the_first_violation_is_open_with_its_story(open_page: Any) -> None:
     result, _ = figure8()
     violation = result.checks[0].violations[0]
@@ -80,6 +81,7 @@ def test_the_first_violation_is_open_with_its_story(open_page: Any) -> None:
     assert seen.page.locator("article:visible").count() == 1
 
 
+@pytest.mark.slow
 def test_keys_go_through_findings_and_steps_and_back_works(open_page: Any) -> None:
     seen = open_page("figure8")
     page = seen.page
@@ -98,6 +100,7 @@ def test_keys_go_through_findings_and_steps_and_back_works(open_page: Any) -> No
     page.locator("dialog").wait_for(state="detached")
 
 
+@pytest.mark.slow
 def test_an_event_shows_its_past_and_future_over_the_whole_run(open_page: Any) -> None:
     result, execution = figure8()
     seen = open_page("figure8")
@@ -121,6 +124,7 @@ def test_an_event_shows_its_past_and_future_over_the_whole_run(open_page: Any) -
     assert page.locator(".relations").count() == 0
 
 
+@pytest.mark.slow
 def test_a_click_on_a_number_selects_its_event(open_page: Any) -> None:
     seen = open_page("figure8")
     seen.page.mouse.click(*seen.places()["4"])
@@ -128,6 +132,7 @@ def test_a_click_on_a_number_selects_its_event(open_page: Any) -> None:
     assert f"e={figure8()[0].checks[0].violations[0].events[3].event}&" in seen.page.evaluate("location.hash")
 
 
+@pytest.mark.slow
 def test_a_search_finds_fields_and_relations(open_page: Any) -> None:
     _, _execution = figure8()
     page = open_page("figure8").page
@@ -145,6 +150,7 @@ def test_a_search_finds_fields_and_relations(open_page: Any) -> None:
     assert output.inner_text() == "there is no event n9:1"
 
 
+@pytest.mark.slow
 def test_a_link_holds_what_is_seen(open_page: Any) -> None:
     seen = open_page("figure8")
     page = seen.page
@@ -163,6 +169,7 @@ def test_a_link_holds_what_is_seen(open_page: Any) -> None:
     assert page.evaluate("location.hash") == f"#{address}"
 
 
+@pytest.mark.slow
 def test_what_is_seen_can_be_saved_and_read_again(open_page: Any, tmp_path: Path) -> None:
     _, execution = figure8()
     page = open_page("figure8").page
@@ -177,6 +184,7 @@ def test_what_is_seen_can_be_saved_and_read_again(open_page: Any, tmp_path: Path
     }
 
 
+@pytest.mark.slow
 def test_hostile_texts_are_shown_and_do_nothing(open_page: Any) -> None:
     seen = open_page("hostile")
     page = seen.page
@@ -197,6 +205,7 @@ def test_hostile_texts_are_shown_and_do_nothing(open_page: Any) -> None:
     assert page.locator("body > script").count() == 3
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("name", "width"), [("hostile", 1280), ("hostile", 390), ("figure8", 390), ("quiet", 950)])
 def test_the_page_is_no_wider_than_its_window(open_page: Any, name: str, width: int) -> None:
     page = open_page(name, width=width, theme="dark").page
@@ -221,6 +230,7 @@ def test_a_policy_forbids_what_the_page_does_not_need(tab: Tab, files: dict[str,
     tab.console.clear()
 
 
+@pytest.mark.slow
 def test_several_recordings_are_switched(open_page: Any) -> None:
     seen = open_page("several")
     assert "VIOLATED" in seen.text("h1:visible")
@@ -235,6 +245,7 @@ def test_the_same_run_gives_the_same_page(tmp_path: Path) -> None:
         write_report(*quiet(), tmp_path)
 
 
+@pytest.mark.slow
 def test_every_operation_has_its_label_also_on_paper(open_page: Any) -> None:
     seen = open_page("stale", "100%?step=x&w=~&e=c1:-1", theme="dark")  # a damaged link is as good as none
     corner = "(canvas) => [canvas.width, canvas.getContext('2d').getImageData(0, 0, 1, 1).data[0]]"
@@ -244,6 +255,7 @@ def test_every_operation_has_its_label_also_on_paper(open_page: Any) -> None:
     assert seen.saved("PNG").read_bytes().startswith(b"\x89PNG")
 
 
+@pytest.mark.slow
 def test_the_minimap_is_brushed_and_a_cut_is_dragged(open_page: Any) -> None:
     seen = open_page("quiet")
     box = seen.page.locator(".minimap canvas").bounding_box()
@@ -257,6 +269,7 @@ def test_the_minimap_is_brushed_and_a_cut_is_dragged(open_page: Any) -> None:
     seen.says(".note", "This cut is inconsistent")
 
 
+@pytest.mark.slow
 def test_a_mark_on_the_minimap_opens_its_violation(open_page: Any) -> None:
     result, execution = figure8()
     times = execution.derive(Times)
@@ -292,6 +305,7 @@ def test_a_lost_entry_shows_who_was_cut_off_and_leads_to_the_loss(tab: Tab, tmp_
     tab.says(".record h3", tab.text(".cost a"))
 
 
+@pytest.mark.slow
 def test_events_in_view_are_listed_and_a_line_selects_its_event(open_page: Any) -> None:
     seen = open_page("quiet")
     seen.page.keyboard.press("/")

@@ -9,6 +9,8 @@ import sys
 from pathlib import Path
 from xml.etree import ElementTree
 
+import pytest
+
 import tracekit
 
 PAGE = (Path(__file__).parents[2] / "docs/guides/pytest.md").read_text()
@@ -103,18 +105,21 @@ def test_another_plugins_fixture_of_the_same_name_wins(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
 def test_a_conftest_can_extend_the_fixture(tmp_path: Path) -> None:
     conftest = "import pytest\n@pytest.fixture\ndef recorder(recorder): return recorder.wrap({})"
     done = run_pytest(tmp_path, conftest=conftest, test_it='def test(recorder): recorder["x"] = 1; recorder.get("x")')
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
 def test_a_conftest_can_import_the_fixture(tmp_path: Path) -> None:
     test = 'def test(recorder): store = recorder.wrap({}); store["x"] = 1; store.get("x")'
     done = run_pytest(tmp_path, conftest="from tracekit.pytest_plugin import recorder", test_it=test)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
 def test_a_project_that_does(tmp_path: Path) -> None:
     counter, *passing, cache = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
     mended = cache.replace("self.cache[key] = value", "self.cache[key] = self.disk.get(key)")

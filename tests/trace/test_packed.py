@@ -54,6 +54,7 @@ def write(path, columns, rows, **options):
     pq.write_table(table.replace_schema_metadata({"tracekit.processes": '["a", "b"]'}), path, **options)
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("seed", range(15))
 def test_row_groups_read_in_parallel_give_the_written_values(seed, tmp_path, monkeypatch):
     rng, path, rows = random.Random(seed), tmp_path / "run.parquet", 200

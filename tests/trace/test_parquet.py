@@ -104,6 +104,7 @@ class TestMalformed:
             path.write_bytes(whole[:size])
             assert code_of(path) in ("TK102", "TK105")
 
+    @pytest.mark.slow
     def test_damaged_data(self, tmp_path: Path) -> None:
         """Whatever byte of the data is damaged, its page's checksum tells. (The footer has none: Arrow's matter.)"""
         builder = TraceBuilder(["a"])

@@ -322,6 +322,7 @@ class TestRestart:
         assert [r["seq"] for r in rows(tmp_path / "n1.jsonl")] == [0, 1]
 
 
+@pytest.mark.slow
 def test_kill_9_loses_nothing_whose_call_had_returned(tmp_path: Path) -> None:
     path = tmp_path / "n1.jsonl"
     random.seed(9)
@@ -489,6 +490,7 @@ def in_child(recorder: Recorder, context: str) -> None:
 
 
 class TestChildren:
+    @pytest.mark.slow
     @pytest.mark.parametrize("method", ["fork", "spawn"])
     def test_a_child_has_its_own_name_and_file(self, tmp_path: Path, method: str) -> None:
         parent = Recorder(tmp_path / "n1.jsonl", "n1")

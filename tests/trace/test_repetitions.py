@@ -39,6 +39,7 @@ def verdict(source, **settings):
 TWICE, BATCH = (1, 2, 2, 3), (1, 2, 1, 2, 3)
 
 
+@pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize("form", ["frame", "parquet", "jsonl", "csv"])
 @pytest.mark.parametrize(
     ("frame", "expected"),

@@ -70,6 +70,7 @@ def test_a_history_alone_has_no_cause():
     assert result.violations and not any(violation.cause for violation in result.violations)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("protocol", "mutant"),
     [("primary-backup", None), ("primary-backup", "volatile-backup"), ("causal-kv", None), ("raft", "stale-reads")],

@@ -25,6 +25,7 @@ def cause(files, **settings):
     return violation.cause
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "summary"),
     [
@@ -42,50 +43,60 @@ def test_what_the_replica_had(tmp_path, code, summary):
     assert summary in found.summary
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("style", sorted(STYLES.keys() - {"time of day"}))
 @pytest.mark.parametrize("client_style", ["logging", "json"])
 def test_any_style_of_log(tmp_path, style, client_style):
     assert cause(write(tmp_path, LATE, style, client_style=client_style)).summary == LATE_SUMMARY
 
 
+@pytest.mark.slow
 def test_times_of_day_are_compared_only_with_their_like(tmp_path):
     assert cause(write(tmp_path, LATE, "time of day")).summary == LATE_SUMMARY
     assert cause(write(tmp_path, LATE, "time of day", client_style="logging")).code == "server"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("without", [NO_VALUES, ("replica-2.key", "replica-2.value"), ("msg",)])
 def test_messages_lead_to_lines_that_do_not_name_the_write(tmp_path, without):
     assert cause(write(tmp_path, LATE, without=("req", *without))).summary == LATE_SUMMARY
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("without", [("node", "msg", *NO_VALUES), ("node", "req")])
 def test_the_server_is_found_if_the_client_does_not_name_it(tmp_path, without):
     found = cause(write(tmp_path, [*LATE, SERVED], without=without))
     assert found.summary.startswith("replica-2 served the read 15 ms before it applied the write of 8.")
 
 
+@pytest.mark.slow
 def test_without_a_server_there_is_no_cause(tmp_path):
     assert cause(write(tmp_path, LATE, without=("node", "req"))) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("story", "ahead_ms"), [("had-write", 5000), ("late-write", -5000), ("late-write", -14)])
 def test_a_wrong_clock_orders_nothing(tmp_path, story, ahead_ms):
     assert cause(write(tmp_path, STORIES[story], ahead_ms=ahead_ms)).summary == "replica-2 served the read."
 
 
+@pytest.mark.slow
 def test_a_declared_skew_hides_a_smaller_gap(tmp_path):
     assert cause(write(tmp_path, LATE), skew="20ms").code == "server"
 
 
+@pytest.mark.slow
 def test_the_servers_own_log_orders_whatever_its_clock_shows(tmp_path):
     files = write(tmp_path, [*STORIES["had-write"], SERVED], ahead_ms=5000, without=())
     assert cause(files).summary == "replica-2 served the read 95 ms after it applied the write of 8."
 
 
+@pytest.mark.slow
 def test_a_server_that_logs_no_writes_is_not_said_to_lack_one(tmp_path):
     assert cause(write(tmp_path, [SERVED], without=())).code == "server"
 
 
+@pytest.mark.slow
 def test_a_line_about_a_failure_is_not_taken_for_the_write(tmp_path):
     found = cause(write(tmp_path, [FIRST, at_replica(206, "dropped", 8, 4)]))
     assert found.summary == "replica-2 served the read 94 ms after it first recorded the write of 8."
@@ -112,6 +123,7 @@ def test_one_file_for_all_loggers(tmp_path):
     assert cause(log, format=str(mapping)).summary == LATE_SUMMARY
 
 
+@pytest.mark.slow
 def test_the_story_quotes_the_logs_and_the_witness_stays(tmp_path):
     result = tracekit.analyze(write(tmp_path, LATE))
     (violation,) = result.violations
@@ -127,6 +139,7 @@ def test_the_story_quotes_the_logs_and_the_witness_stays(tmp_path):
     jsonschema.validate(result.to_json(), schema)
 
 
+@pytest.mark.slow
 def test_the_servers_lines_can_be_drawn(tmp_path):
     result = tracekit.analyze(write(tmp_path, LATE))
     drawn = with_server_events(result.execution, result.required)
@@ -135,6 +148,7 @@ def test_the_servers_lines_can_be_drawn(tmp_path):
     assert drawn.messages.send_of[receive] == send
 
 
+@pytest.mark.slow
 def test_compressed_and_archived_logs(tmp_path):
     files = write(tmp_path, LATE)
     with tarfile.open(tmp_path / "logs.tar", "w") as archive:
@@ -155,6 +169,7 @@ def test_a_file_that_a_trace_names_is_never_opened(tmp_path):
     assert result.violations and "hidden" not in json.dumps(result.to_json())
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("name", "line"),
     [
@@ -213,11 +228,13 @@ def healthy(folder, *at_replica_2):
 STALE_CALL = "502 INFO [worker-3] GET key=cart:1 value=7 node=replica-2 status=200 took=2ms"
 
 
+@pytest.mark.slow
 def test_a_call_in_a_servers_log_is_not_skipped(tmp_path):
     assert tracekit.analyze(healthy(tmp_path))
     assert tracekit.analyze(healthy(tmp_path, STALE_CALL)).exit_code == 1
 
 
+@pytest.mark.slow
 def test_a_call_at_the_end_of_a_long_servers_log_is_not_skipped(tmp_path):
     files = healthy(tmp_path, *["450 INFO [replica-2] applied key=cart:2 value=1 msg=9"] * 280_000, STALE_CALL)
     with pytest.raises(TracekitError, match=r"replica-2\.log"):
@@ -231,6 +248,7 @@ def test_a_write_in_a_servers_log_invents_no_violation(tmp_path):
     assert not tracekit.analyze(files).violations
 
 
+@pytest.mark.slow
 def test_servers_with_a_draft_of_their_own_are_still_checked(tmp_path):
     (api, *_) = write(tmp_path, LATE, client_style="json")
     lines = {

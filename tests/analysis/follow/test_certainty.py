@@ -28,6 +28,7 @@ def test_the_last_line_of_a_log_that_goes_on_is_enough():
     assert (culprits(screen), screen.rounds, result.verdict) == (["c2:3"], [1], Verdict.VIOLATED)
 
 
+@pytest.mark.slow
 def test_a_pending_write_explains_a_read_until_it_fails():
     start = rounds(1, 2) + line("c1", "invoke", 200, f="write", value=2) + call("c2", "read", 2, 210)
     for kind, printed_in in (("ok", []), ("fail", [1])):
@@ -50,6 +51,7 @@ def test_a_coarse_clock_does_not_order_the_lines_of_two_logs():
     assert result.verdict is Verdict.HOLDS and not screen.violations
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("horizon", [2, 5000])
 def test_a_write_may_come_later_by_the_skew(horizon):
     pieces = [
@@ -92,6 +94,7 @@ def test_a_check_without_a_cut_in_time_prints_what_new_values_cannot_explain():
     assert (result.verdict, screen.rounds) == (Verdict.VIOLATED, [1])
 
 
+@pytest.mark.slow
 def test_a_call_that_is_logged_at_its_end_may_still_be_open():
     Path("m.toml").write_text(TABLE)
     rows = [f"c{k % 2},write,{k % 3},{10 * k},{10 * k + 5}\n" for k in range(60)]
@@ -104,6 +107,7 @@ def test_a_call_that_is_logged_at_its_end_may_still_be_open():
     assert (result.verdict, screen.rounds) == (Verdict.VIOLATED, [2])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_split", [False, True])
 def test_windows_print_each_violation_once(is_split):
     stale = [3, 20, 21, 38, 59]
@@ -113,6 +117,7 @@ def test_windows_print_each_violation_once(is_split):
     assert result[LINEARIZABLE].violations_total == 5 and result.cuts[0].parts > 3 and result.cuts[0].largest < 120
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("read", "verdict"), [(2, Verdict.HOLDS), (1, Verdict.VIOLATED)])
 def test_an_idle_key_is_left_out_of_the_windows_until_it_is_used_again(read, verdict):
     def use(key, f, value, time):  # Only the invocation names the key.
@@ -136,6 +141,7 @@ def test_weaker_models_follow_from_the_windows():
     assert [cut.checks for cut in result.cuts] == [(LINEARIZABLE,)]
 
 
+@pytest.mark.slow
 def test_a_check_beyond_the_cap_is_unknown_at_once():
     queue = [call("c1", "enqueue", k, 100 * k) + call("c2", "dequeue", k, 100 * k + 50) for k in range(100)]
     pieces = [b"".join(queue[k : k + 25]) for k in range(0, 100, 25)]
@@ -145,6 +151,7 @@ def test_a_check_beyond_the_cap_is_unknown_at_once():
     assert follow({"a": Script([*pieces, END])}, horizon=5, model="queue")[0].verdict is Verdict.HOLDS
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("value", "time", "verdict"), [(299, 40_000, Verdict.HOLDS), (8, 860, Verdict.UNKNOWN)])
 def test_rows_do_not_wait_for_a_silent_log_for_ever(value, time, verdict):
     silent = Script([call("c3", "write", 0, 10), *[b""] * 6, call("c3", "read", value, time) + END])

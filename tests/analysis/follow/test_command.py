@@ -76,6 +76,7 @@ def states():
     return list(Path("home").glob("tracekit/*"))
 
 
+@pytest.mark.slow
 def test_a_log_appears_is_rotated_and_ends():
     lines = rounds(1, 9, stale=[3, 7])
     with following(LOG, "--format", "junit=junit.xml") as run:
@@ -92,6 +93,7 @@ def test_a_log_appears_is_rotated_and_ends():
     assert "c2 read 2" in Path("junit.xml").read_text() and not states()
 
 
+@pytest.mark.slow
 def test_a_silent_log_is_named_and_ctrl_c_gives_the_verdict():
     Path("m.toml").write_text(TEXT)
     append(Path("c1.log"), as_text(only("c1", rounds(1, 5))))
@@ -103,6 +105,7 @@ def test_a_silent_log_is_named_and_ctrl_c_gives_the_verdict():
     assert any(note.startswith("c2.log had been silent") for note in run.objects[-1]["notes"]) and not states()
 
 
+@pytest.mark.slow
 def test_a_terminal_has_one_changing_line_and_no_events_are_no_pass():
     controller, terminal = os.openpty()
     command = [sys.executable, "-m", "tracekit", "analyze", "--follow", str(LOG), "--format", "json"]
@@ -120,6 +123,7 @@ def test_a_terminal_has_one_changing_line_and_no_events_are_no_pass():
     assert (process.returncode, result["notes"], shown.count(b"\n")) == (3, ["n1.jsonl did not exist"], 1)
 
 
+@pytest.mark.slow
 def test_standard_input():
     with following("-", "--format", "jsonl") as run:
         run.process.stdin.write(rounds(1, 4, stale=[3]).decode())
@@ -131,6 +135,7 @@ def test_standard_input():
     assert run.culprits == ["c2:5", "c2:9"] and run.objects[-1]["trace"]["events"] == 20
 
 
+@pytest.mark.slow
 def test_it_resumes_after_a_kill_and_a_rotation():
     arguments = LOG, "--format", "jsonl", "--horizon", 6
     append(LOG, rounds(1, 40, stale=[5, 38]))
@@ -159,6 +164,7 @@ def test_it_resumes_after_a_kill_and_a_rotation():
     assert [check["violations_total"] for check in result["checks"] if check["required"]] == [6]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("is_numbered", "code"), [(False, 3), (True, 0)])
 def test_after_a_truncation_only_seq_can_show_that_nothing_is_lost(is_numbered, code):
     lines = [line("n1", time=k, lamport=k + 1, seq=k if is_numbered else None) for k in range(9)]
@@ -172,6 +178,7 @@ def test_after_a_truncation_only_seq_can_show_that_nothing_is_lost(is_numbered, 
     assert "9 events" in run.text and ("lines may have been lost" in run.text) != is_numbered
 
 
+@pytest.mark.slow
 def test_a_state_belongs_to_its_logs_and_settings(capsys):
     append(LOG, rounds(1, 4))
     with following(LOG, "--state", "state") as run:
@@ -197,6 +204,7 @@ def test_a_state_belongs_to_its_logs_and_settings(capsys):
     assert not list(Path().glob("state*"))
 
 
+@pytest.mark.slow
 def test_a_new_run_does_not_resume_from_the_default_state(capsys):
     append(LOG, rounds(1, 4, stale=[2]))
     with following(LOG) as run:

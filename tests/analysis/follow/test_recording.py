@@ -13,6 +13,8 @@ from tracekit.cli.record._following import showing_violations
 from tracekit.record.history import History
 from tracekit.trace.run import Run
 
+pytestmark = pytest.mark.slow
+
 
 def test_stale_reads_of_a_real_server_show_while_the_faults_run(tmp_path):
     require("etcd")

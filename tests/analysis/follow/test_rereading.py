@@ -51,6 +51,7 @@ def going_on(scripts):
     return scripts
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(folder.name for folder in REAL.iterdir() if "paused" not in folder.name))
 def test_a_healthy_failover_prints_nothing(name):
     paths = saved(real(name))
@@ -59,6 +60,7 @@ def test_a_healthy_failover_prints_nothing(name):
     assert not screen.violations
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BROKEN)
 def test_a_violation_is_printed_before_the_logs_end(name):
     paths = saved([re.sub(*BROKEN[name], text) for text in real(name)])
@@ -84,6 +86,7 @@ def test_a_pasted_history(space, end):
     assert result["consistency.linearizable"].verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("term", "verdict"), [(2, Verdict.VIOLATED), (3, Verdict.UNKNOWN)])
 def test_a_run_that_outgrows_its_memory_cannot_pass(term, verdict):
     draw = random.Random(1)
@@ -95,6 +98,7 @@ def test_a_run_that_outgrows_its_memory_cannot_pass(term, verdict):
     assert any("n0.log can only be read as a whole, which no longer fits" in note for note in screen.notes)
 
 
+@pytest.mark.slow
 def test_the_first_election_may_come_late():
     Path("n1.log").write_text(consul(1, {}, random.Random(1), 4))
     with following("n1.log") as run:
@@ -110,6 +114,7 @@ def test_spans_are_refused():
         follow({"spans.json": Script([span.encode()])})
 
 
+@pytest.mark.slow
 def test_it_resumes_after_a_kill_and_a_rotation():
     draw = random.Random(2)
     first = consul(1, {3: 2, 250: 3}, draw, 300).encode()

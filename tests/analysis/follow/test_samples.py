@@ -24,6 +24,7 @@ def path_of(name):
     return ROOT / f"sample_traces/{name}.parquet"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("horizon", "is_split", "share"), [(5000, True, 1), (10, False, 0.8), (10, True, 0.8)])
 def test_samples_at_random_paces(horizon, is_split, share):
     total = Counter()
@@ -34,6 +35,7 @@ def test_samples_at_random_paces(horizon, is_split, share):
     assert total["equal"] >= share * (total["equal"] + total["unknown"]) and total["printed"]
 
 
+@pytest.mark.slow
 def test_a_log_that_lags_may_declare_a_process_byzantine(tmp_path):
     paths = write_logs(read_trace(path_of("pbft-too-many-byzantine")), tmp_path, split=True)
     logs = {str(path): path.read_bytes() for path in paths}
@@ -43,6 +45,7 @@ def test_a_log_that_lags_may_declare_a_process_byzantine(tmp_path):
     assert {violation.check for violation in screen.violations} == {violation.check for violation in result.violations}
 
 
+@pytest.mark.slow
 def test_saving_and_loading_in_every_round_changes_nothing(tmp_path, monkeypatch):
     data = write_logs(read_trace(path_of("raft-figure8")), tmp_path, split=False)[0].read_bytes()
     pieces = [data[start : start + len(data) // 4 + 1] for start in range(0, len(data), len(data) // 4 + 1)]

@@ -8,6 +8,7 @@ from tests.analysis.parts.forcing import analyze, force_parts, verdicts
 from tests.test_cases import CASES
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
 def test_a_case(case, monkeypatch, capsys):
     monkeypatch.chdir(case["folder"])

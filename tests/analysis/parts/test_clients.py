@@ -54,6 +54,7 @@ def test_random_histories_get_the_whole_verdict(kind, monkeypatch, search):
         assert verdicts[Verdict.VIOLATED] >= 5 and verdicts[Verdict.HOLDS] >= 30
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(6))
 def test_by_key_the_violations_and_counts_are_the_same(seed):
     trace = history(
@@ -81,6 +82,7 @@ def test_a_first_value_that_another_part_writes_does_not_hold():
     assert whole(trace).verdict is in_parts(trace, 4).verdict is Verdict.UNKNOWN
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("rows", [3, 4, 5, 8])
 def test_a_response_that_names_another_key_does_not_hold(rows):
     trace = calls(busy("x", 1, 2) + "c1 invoke write x 5; c1 ok write y 5;" + busy("y", 10, 2))
@@ -145,6 +147,7 @@ class TestWindows:
         start = "c1 invoke write x 99; c1 info write x 99;"
         assert self.verdicts(calls(start + busy("x", 1, 20) + operations("c2 read x 99"))) == {Verdict.HOLDS}
 
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("earlier", ["", operations("c3 write x 99", "c3 write x 98")])
     def test_but_only_once(self, earlier):
         start, read = earlier + "c1 invoke write x 99; c1 info write x 99;", operations("c2 read x 99")
@@ -155,6 +158,7 @@ class TestWindows:
         trace = calls("c1 invoke write x 99;" + operations("c2 read x 99") + busy("x", 1, 20) + "c1 fail write x 99")
         assert whole(trace).verdict is Verdict.VIOLATED and Verdict.HOLDS not in self.verdicts(trace)
 
+    @pytest.mark.slow
     def test_a_slow_read_of_an_old_value_is_no_violation(self):
         trace = calls(busy("x", 1, 2) + "c1 invoke read x;" + busy("x", 3, 20) + "c1 ok read x 2")
         assert whole(trace).verdict is Verdict.HOLDS and Verdict.VIOLATED not in self.verdicts(trace)

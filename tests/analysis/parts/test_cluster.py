@@ -21,7 +21,7 @@ from tracekit.errors import TracekitError
 from tracekit.trace import storage
 from tracekit.version import TOOL
 
-pytestmark = pytest.mark.usefixtures("in_own_folder")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_own_folder")]
 SAMPLES = Path(__file__).parents[3] / "sample_traces"
 
 

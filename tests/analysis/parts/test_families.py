@@ -38,6 +38,7 @@ def simulated(name, mutant=None, seed=0):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(300)
 def test_every_mutant_and_sample():
     mutants = ((name, mutant.name) for name, one in protocols().items() if name != "raft" for mutant in one.mutants)
@@ -51,6 +52,7 @@ def test_every_mutant_and_sample():
     assert outcomes(violated)["equal"] >= 0.85 * len(violated)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["paxos", "pbft", "two-phase-commit", "lock"])
 def test_recordings_that_lack_events(name):
     draw, pairs = Random(name), []
@@ -61,6 +63,7 @@ def test_recordings_that_lack_events(name):
     assert outcomes(pairs)["equal"] > 0.7 * len(pairs)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "make",
     [lambda seed: partition.trace(partition.run(seed, True)), lambda seed: trace_of(copies(seed, True)),
@@ -118,6 +121,7 @@ def test_a_promise_for_all_instances_binds_each():
     assert verdicts(written(lines), "paxos.promise-monotonic", 1) == "violated, violated"
 
 
+@pytest.mark.slow
 def test_a_send_that_is_lost_in_another_part_may_explain_a_violation():
     lines = [*PAXOS, *(line for k in (1, 2, 3) for line in ballot(k)), *ballot(4)[:2], *ballot(4)[4:]]
     assert verdicts(written(timed(lines)), "paxos.quorum", 1) == "violated, violated"

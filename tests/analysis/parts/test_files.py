@@ -63,6 +63,7 @@ def assert_same_in_parts(monkeypatch, capsys, *arguments, rows=7000):
     return merged
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("format", ["parquet", "jsonl", "csv", "edn", "pairs", "nested"])
 def test_events_keep_their_names_and_lines(format, recordings, monkeypatch, capsys):
     path = recordings(f"register-1000-broken.{format}")
@@ -71,11 +72,13 @@ def test_events_keep_their_names_and_lines(format, recordings, monkeypatch, caps
     assert merged["verdict"] == "violated" and merged["cuts"][0]["cut"] == "by key"
 
 
+@pytest.mark.slow
 def test_a_compressed_log(recordings, monkeypatch, capsys):
     Path("run.edn.gz").write_bytes(gzip.compress(recordings("register-1000-broken.edn").read_bytes(), 1))
     assert_same_in_parts(monkeypatch, capsys, "run.edn.gz")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("format", ["edn", "pairs"])
 def test_a_rotated_log_is_never_put_together(format, recordings, monkeypatch, capsys):
     path = recordings(f"register-1000-broken.{format}")
@@ -94,6 +97,7 @@ def test_a_rotated_log_is_never_put_together(format, recordings, monkeypatch, ca
     assert "app.log.1:" in json.dumps(merged["checks"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["part-{}.parquet", "hour={}/data.parquet"])
 def test_a_table_in_many_files(name, recordings, monkeypatch, capsys):
     table = pq.read_table(recordings("register-1000-broken.parquet"))
@@ -104,6 +108,7 @@ def test_a_table_in_many_files(name, recordings, monkeypatch, capsys):
     assert assert_same_in_parts(monkeypatch, capsys, "run")["verdict"] == "violated"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["register-1000-broken.parquet", "register-1.parquet"])
 def test_a_log_for_each_client(name, recordings, monkeypatch, capsys):
     table = pq.read_table(recordings(name))
@@ -116,6 +121,7 @@ def test_a_log_for_each_client(name, recordings, monkeypatch, capsys):
     assert merged["cuts"][0]["parts"] > 5 and merged["rests_on"] == whole["rests_on"]
 
 
+@pytest.mark.slow
 def test_a_row_that_is_skipped_late_withholds_the_pass(recordings, monkeypatch, capsys):
     table = pq.read_table(recordings("register-1000.parquet"))
     kinds = table["kind"].to_pylist()
@@ -126,6 +132,7 @@ def test_a_row_that_is_skipped_late_withholds_the_pass(recordings, monkeypatch, 
     assert code == 3 and run["trace"]["set_aside"]["first"][0]["place"] == "row 50001"
 
 
+@pytest.mark.slow
 def test_a_check_without_a_cut_says_how_much_memory_it_needs(large):
     options = ["--max-memory", "400MB", "--expect", "causal", "--format", "json"]
     done = subprocess.run([*TRACEKIT, large, *options], capture_output=True)
@@ -160,6 +167,7 @@ def test_a_run_that_takes_more_than_was_estimated_is_cut(failing, recordings, mo
     assert tracekit.analyze(recordings("register-1000-broken.parquet")).exit_code == 1
 
 
+@pytest.mark.slow
 def test_a_claimed_check_that_only_measures_does_not_withhold_the_pass(recordings, monkeypatch):
     path = recordings("raft-small.parquet", 1)
     monkeypatch.setattr(schedule.Schedule, "_bytes", lambda self, cut: 1 << 50 if type(cut) is Cut else 1 << 20)
@@ -170,6 +178,7 @@ def test_a_claimed_check_that_only_measures_does_not_withhold_the_pass(recording
     assert result and "clock.physical" in result.not_checked[0] and result.cuts
 
 
+@pytest.mark.slow
 def test_the_report_draws_the_part_with_the_violation(recordings, monkeypatch, capsys):
     force_parts(monkeypatch, 7000)
     path = recordings("register-1000-broken.parquet")
@@ -181,6 +190,7 @@ def test_the_report_draws_the_part_with_the_violation(recordings, monkeypatch, c
     assert "the part of the run that has the first violation" in Path("run.html").read_text()
 
 
+@pytest.mark.slow
 def test_a_run_in_memory_is_cut_if_its_analysis_does_not_fit(recordings, monkeypatch):
     trace = tracekit.read_trace(recordings("register-1000-broken.parquet"))
     monkeypatch.setattr(analyst, "BASE", 395_000_000)
@@ -196,6 +206,7 @@ def run_limited(limit, size, *arguments):
     return subprocess.run([*TRACEKIT, *map(str, arguments)], capture_output=True, text=True, preexec_fn=set_limit)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux reports these figures")
 def test_the_process_stays_within_the_limit(large):
     from benchmarks.measure import run
@@ -203,18 +214,21 @@ def test_the_process_stays_within_the_limit(large):
     assert run([*TRACEKIT, str(large), "--max-memory", "400MB"], Path(), exit_code=1).megabytes < 400
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("megabytes", "code"), [(300, 2), (1000, 1), (2000, 1)])
 def test_a_limit_on_the_address_space_is_no_crash(megabytes, code, large):
     done = run_limited(resource.RLIMIT_AS, megabytes * 10**6, large)
     assert done.returncode == code and ("VIOLATED" in done.stdout if code == 1 else "TK114" in done.stderr), done.stderr
 
 
+@pytest.mark.slow
 def test_a_full_scratch_disk_is_a_clear_error(large):
     done = run_limited(resource.RLIMIT_FSIZE, 1 << 20, large, "--max-memory", "400MB", "--scratch", "tmp")
     assert done.returncode == 2 and "scratch files cannot be written" in done.stderr and "--scratch DIR" in done.stderr
     assert not list(Path("tmp").iterdir())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stop", [signal.SIGINT, signal.SIGTERM])
 def test_scratch_files_are_removed_after_an_interruption(stop, large):
     command = [*TRACEKIT, str(large), "--max-memory", "400MB", "--scratch", "tmp"]

@@ -47,6 +47,7 @@ def stamped(lines, still=lambda number, line: False):
 # Channels
 
 
+@pytest.mark.slow
 def test_a_cycle_of_messages_is_never_a_pass():
     first = ["a receive m message=1 peer=b", "a send m message=2 peer=b"]
     second = ["b receive m message=2 peer=a", "b send m message=1 peer=a"]
@@ -69,6 +70,7 @@ def test_a_duplicate_after_the_horizon():
     assert verdicts(written(lines), "channel.delivery", 6, horizon=50) == "holds, holds"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("id", ["1", "first"])
 def test_an_id_that_is_used_again_far_apart(id):
     between = [line.replace("message=", "message=m" if id == "first" else "message=") for line in chatter(10)]
@@ -142,6 +144,7 @@ def test_a_vector_that_knows_too_much_before_the_first_message():
     assert verdicts(written(lines, complete=True), "clock.vector", 3) == "violated, violated"
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("check", ["clock.lamport", "clock.vector"])
 @pytest.mark.parametrize(
     ("still", "expected"),
@@ -176,6 +179,7 @@ def hybrid(wrong=-1):
     ).declaring(True, None)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("rows", [3, 7, 20])
 def test_a_hybrid_clock_that_is_ahead_of_its_reading(rows):
     assert verdicts(hybrid(), "clock.hybrid", 20) == "holds, holds"
@@ -183,6 +187,7 @@ def test_a_hybrid_clock_that_is_ahead_of_its_reading(rows):
     assert verdicts(hybrid(wrong=50), "clock.hybrid", 20, horizon=50) == "violated, violated"
 
 
+@pytest.mark.slow
 def test_the_benchmark_in_windows(tmp_path):
     checks = ("clock.*", "channel.delivery")
     healthy = in_parts(read_trace(record("clocks-large.parquet", tmp_path, 0.001)), 20_000, 1000, check=checks)
@@ -194,6 +199,7 @@ def test_the_benchmark_in_windows(tmp_path):
     assert pair.merged.violations_total == 1
 
 
+@pytest.mark.slow
 def test_lost_and_duplicated_messages_do_not_pile_up(monkeypatch):
     monkeypatch.setattr(messages, "MIN_IN_FLIGHT", 100)
     lines = [line for k in range(3000) for line in (*message(k), message(k)[1])[: (1, 3, 2)[k % 3]]]
@@ -205,6 +211,7 @@ def test_lost_and_duplicated_messages_do_not_pile_up(monkeypatch):
 # Snapshots
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["chandy-lamport", "lai-yang"])
 def test_a_long_run_of_snapshots(name):
     protocol = protocols()[name]
@@ -229,6 +236,7 @@ INIT = ['a snapshot.init snapshot.outgoing=["b"]', "b snapshot.init"]
 SNAPSHOTS = [*INIT, *(line for id in (1, 2, 3, 4) for line in (*snapshot(id), *message(id)))]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("more", "expected"),
     [([], "holds, holds"), (["a snapshot.record snapshot.id=1"], "violated, unknown"),
@@ -256,6 +264,7 @@ def test_a_red_message_at_the_end_of_a_window():
     assert verdicts(written(lines), "snapshot.lai-yang", 5) == "violated, violated"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [executions.Marked, executions.Colored])
 def test_random_snapshots(kind):
     pairs = []

@@ -210,6 +210,7 @@ class TestWhatWasForgotten:
         assert verdicts(pair) == (VIOLATED, VIOLATED)
         assert pair.cuts[-1] == "by log index"
 
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize(("relayed", "verdict"), [(True, HOLDS), (False, VIOLATED)])
     def test_a_leader_hears_of_a_replica_through_another_server(self, relayed, verdict):
         run = Cluster().replicate(10, "n2", "n3")
@@ -231,6 +232,7 @@ class TestWhatWasForgotten:
         run("n2", "commit", commit=24)
         assert verdicts(run.pairs()["commit-stability"]) == (HOLDS, UNKNOWN)
 
+    @pytest.mark.slow
     def test_a_dead_server_and_a_lonely_candidate_pin_nothing(self, kept):
         run = Cluster().replicate(3, "n2", "n3")
         for term in range(2, 200):
@@ -241,6 +243,7 @@ class TestWhatWasForgotten:
         assert len(kept) > 10
         assert max(kept[len(kept) // 2 :]) <= max(kept[: len(kept) // 2]) + 5 < 300
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("seed", range(4))
     def test_random_mistakes(self, seed):
         total = outcomes([])
@@ -251,6 +254,7 @@ class TestWhatWasForgotten:
             total += outcomes(raft_pairs(trace, random_rows(trace, seed), 0).values())
         assert total["equal"] > 5 * total["unknown"]
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("seed", range(2))
     def test_random_mistakes_in_a_recording_that_lacks_events(self, seed):
         total = outcomes([])
@@ -263,6 +267,7 @@ class TestWhatWasForgotten:
         assert total["equal"] > 100
 
 
+@pytest.mark.slow
 def test_the_samples_have_the_same_verdicts():
     total = outcomes([])
     for trace in map(read_trace, SAMPLES):
@@ -271,6 +276,7 @@ def test_the_samples_have_the_same_verdicts():
     assert total["unknown"] <= 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("settings", [{}, {"membership": "single", "effective": "apply", "compaction": "10"}])
 def test_a_simulated_run_holds_in_small_windows(settings, kept):
     trace = simulated(1, operations=800, **settings)
@@ -280,6 +286,7 @@ def test_a_simulated_run_holds_in_small_windows(settings, kept):
     assert max(kept) < len(trace) / 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", ["commit-older-term", "vote-twice", "joint-one-majority", "old-snapshot"])
 def test_a_mutant_is_found_at_the_same_event(mutant):
     trace = simulated(1, mutant)
@@ -300,6 +307,7 @@ def test_several_groups_are_judged_whole():
     assert pair.merged.violations_total == 1
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mutant", [None, "late-configuration", "change-in-any-term"])
 def test_the_cuts_without_parts_give_the_same_results(mutant, monkeypatch):
     monkeypatch.setattr(schedule, "cuts_of", lambda name: [cut for cut in cuts_of(name) if type(cut) is Cut])

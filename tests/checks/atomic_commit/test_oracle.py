@@ -134,6 +134,7 @@ def test_compiled_kernels_say_the_same(seed: int) -> None:
         assert results(judged) == interpreted
 
 
+@pytest.mark.slow
 def test_the_runs_break_every_rule_and_keep_every_rule() -> None:
     """The comparison means nothing for a rule that the drawn runs never break."""
     broken: Counter[str] = Counter()

@@ -27,6 +27,7 @@ def test_a_receive_that_does_not_merge(tmp_path, field, seed):
     assert violation.anomaly in ("receive-not-after-send", "missing-merge") and "duplicate delivery" in violation.unless
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("field", ["lamport", "vclock"])
 def test_no_alarm_if_the_log_lacks_its_start_or_a_line(tmp_path, field):
     events = clocks(4, False, fifo=False)

@@ -180,6 +180,7 @@ def begun(step: Step, x: int | None, y: int | None) -> Step:
     return replace(step, value=None if step.value == initial else 98 if step.value is None else step.value)
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("expect", ["linearizable", "causal", "strict-serializable"])
 @pytest.mark.parametrize(
     ("calls", "verdict"),

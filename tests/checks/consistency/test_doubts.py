@@ -45,6 +45,7 @@ def run_with(last_read: int, values: int = 99) -> list[tuple[str, str, Any]]:
     return [*calls, ("c", "read", last_read)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first_seq", [0, None])
 @pytest.mark.parametrize("garbled", [False, True])
 def test_one_damaged_line_neither_hides_a_stale_read_nor_makes_one(
@@ -115,6 +116,7 @@ def through_a_server(rng: random.Random, stale: bool, pause: int) -> list[Row]:
     return [*rows, CLOSED]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(4))
 def test_messages_bound_clocks_that_differ(tmp_path: Path, seed: int) -> None:
     rng = random.Random(seed)

@@ -43,6 +43,7 @@ def test_a_final_read_must_have_what_was_acknowledged_or_read_before() -> None:
         assert judged(calls, "set-full", DURABLE).violations_total == wrong, calls
 
 
+@pytest.mark.slow
 def test_a_counter_may_include_any_subset_of_the_open_updates() -> None:
     rng = random.Random(3)
     for _ in range(15):

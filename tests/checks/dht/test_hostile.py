@@ -32,6 +32,7 @@ def event(draw: random.Random, wrong: bool) -> dict[str, Any]:
     return row | {name: value for name, value in maybe.items() if draw.random() < 0.7}
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(6))
 def test_any_events(seed: int) -> None:

@@ -58,6 +58,7 @@ def test_parts_of_small_runs_left_out(seed: int, drawn: int, indexed: bool) -> N
         assert not violated(part, "dht")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", [23, 78, 151])
 def test_a_log_may_end_at_any_event(seed: int) -> None:
     whole = trace(run(seed, mistakes=False))

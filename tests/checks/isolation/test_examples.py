@@ -41,6 +41,7 @@ def judged(source: str | Trace | Path, level: str, model: str | None = None, bud
 WRITE_SKEW = "a: r x null, w y 1; b: r y null, w x 2"
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(("text", "holds", "fails", "anomaly", "name"), [
     ("a fail: w x 1; b: r x 1", "read-uncommitted", "read-committed", "G1a", "Aborted read"),
     ("a: w x 1, w x 2; b: r x 1", "read-uncommitted", "read-committed", "G1b", "Intermediate read"),
@@ -180,6 +181,7 @@ def test_a_store_with_snapshots(tmp_path: Path, lists: bool, timed: bool) -> Non
     assert [violation.anomaly for violation in judged(trace, "serializable").violations] == ["G2-item"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lists", [False, True])
 @pytest.mark.parametrize("timed", [False, True])
 def test_no_alarm_where_events_are_left_out(tmp_path: Path, lists: bool, timed: bool) -> None:

@@ -32,6 +32,7 @@ def event(draw: random.Random, wrong: bool) -> dict[str, Any]:
     return row | {name: value for name, value in maybe.items() if draw.random() < 0.6}
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(4))
 def test_any_events(seed: int) -> None:
@@ -43,6 +44,7 @@ def test_any_events(seed: int) -> None:
             check(rows, name, bounds={"skew_ns": draw.choice(EXTREMES), "drift_ppm": draw.choice(EXTREMES)}).to_json()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_other_names_make_no_other_verdict(seed: int) -> None:
     draw = random.Random(seed)

@@ -62,6 +62,7 @@ def test_an_operation_has_the_mode_of_its_request(mode: str, expected: str) -> N
     assert str(check(in_order(rows), "mutual-exclusion").verdict) == expected
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "line",
     ["ts={} worker=w{} event=lock_{} lock=index mode={}", "{} INFO [worker-{}] {} {} lock on index",

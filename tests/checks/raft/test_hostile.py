@@ -42,6 +42,7 @@ def event(draw: random.Random) -> dict[str, Any]:
     return row | {name: value for name, value in maybe.items() if draw.random() < 0.3}
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(8))
 def test_any_events(seed: int) -> None:

@@ -18,6 +18,7 @@ def findings(path: Path) -> list[Any]:
     return [(c.check, c.verdict, c.examined, c.reasons, c.violations) for c in analyze(path, check="raft.*").checks]
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("path", SAMPLES, ids=lambda path: path.stem)
 def test_wide_integers_give_the_same_results(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     usual = findings(path)

@@ -116,6 +116,7 @@ def test_compiled_kernels_say_the_same(steps: list[Step], processes: int) -> Non
         assert results(trace) == interpreted
 
 
+@pytest.mark.slow
 def test_the_machine_breaks_every_rule() -> None:
     """The comparison means nothing for a property that the drawn runs never break."""
     import random

@@ -13,6 +13,7 @@ from tracekit.results import Verdict
 VIOLATED = {"ok": set(), "fig8": {"raft.commit-current-term"}, "losevote": {"raft.one-vote-per-term"}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", VIOLATED)
 def test_etcd_library(name: str) -> None:
     found = results(etcd(corpus(f"raft/etcd-raft-{name}.jsonl.gz")))
@@ -22,6 +23,7 @@ def test_etcd_library(name: str) -> None:
     assert {n for n, r in found.items() if r.verdict is not Verdict.HOLDS} == VIOLATED[name] | silent
 
 
+@pytest.mark.slow
 def test_figure_8_shows_who_stored_the_entry() -> None:
     result = results(etcd(corpus("raft/etcd-raft-fig8.jsonl.gz")))["raft.commit-current-term"]
     first = result.violations[0]
@@ -29,6 +31,7 @@ def test_figure_8_shows_who_stored_the_entry() -> None:
     assert "1, 4 and 5 have it" in " ".join(event.text for event in first.events)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("version", "regressions"), [("0.3.10", 8), ("0.3.17", 0)])
 def test_pysyncobj(version: str, regressions: int) -> None:
     found = results(pysyncobj(corpus(f"pysyncobj/pysyncobj-{version}.jsonl")))

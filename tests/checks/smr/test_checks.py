@@ -127,6 +127,7 @@ def test_what_was_set_aside_may_excuse_what_rests_on_order() -> None:
 EXTREMES = (-(2**63), -1, 0, 2**62, 2**63 - 1)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(6))
 def test_any_events(seed: int) -> None:

@@ -154,6 +154,7 @@ def test_compiled_kernels_say_the_same() -> None:
         assert [results(trace) for trace in traces] == interpreted
 
 
+@pytest.mark.slow
 def test_copies_break_every_rule() -> None:
     """The comparison means nothing for a property that the drawn histories never break."""
     broken: Counter[str] = Counter()

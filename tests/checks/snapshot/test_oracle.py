@@ -77,6 +77,7 @@ def test_as_the_papers_say(name: str, seed: int) -> None:
         assert result.verdict is (Verdict.HOLDS if whole and not wanted else Verdict.UNKNOWN), result.reasons
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ALGORITHMS)
 def test_every_anomaly_occurs_and_is_described(name: str) -> None:
     seen: set[str] = set()

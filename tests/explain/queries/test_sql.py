@@ -67,6 +67,7 @@ def test_what_is_not_known_is_null() -> None:
     assert rows(cycle, "select precedes('a:0', 'b:1'), concurrent('a:0', 'b:1')") == [(None, None)]
 
 
+@pytest.mark.slow
 def test_views() -> None:
     assert rows(RUN, "select sender, receiver, send, receive from messages") == [
         ("h:1", "b", "h:1:0", "b:0"), ("h:1", "c", "h:1:0", "c:0"), ("b", "c", "b:1", None), ("d", "c", None, "c:1"),

@@ -50,6 +50,7 @@ def test_an_excerpt_says_whether_it_is_proof() -> None:
     assert tracekit.analyze(unmarked, check="raft.leader-quorum").verdict is Verdict.UNKNOWN
 
 
+@pytest.mark.slow
 def test_an_excerpt_never_passes_and_shows_no_other_violation() -> None:
     trace = tracekit.shrink(STALE).trace
     for settings in ({"skew": "1s"}, {"model": "queue"}, {"skew": "1s", "expect": "causal", "complete": True}):
@@ -106,6 +107,7 @@ def test_a_monitor_must_be_given_again() -> None:
         tracekit.shrink(shop(), monitors=no_master, anonymize=True)
 
 
+@pytest.mark.slow
 def test_a_model_of_the_users_must_be_given_again(stale: str, capsys: pytest.CaptureFixture[str]) -> None:
     Path("cell.py").write_text(
         "from tracekit.history.models import Refused\n"
@@ -122,6 +124,7 @@ def test_a_model_of_the_users_must_be_given_again(stale: str, capsys: pytest.Cap
     assert "ALLOWED" in run(capsys, "show", stale, "--model", "cell.py:Cell", "--why", "a:3")[1]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("ending", ["jsonl", "parquet", "csv"])
 def test_nothing_leaks_from_an_anonymous_excerpt(ending: str, tmp_path: Path) -> None:
     declared = Run(
@@ -154,6 +157,7 @@ def calls_of(excerpt: Any) -> list[Any]:
     return [json.loads(str(trace.fields(row).get("value", "null"))) for row in range(len(trace))]
 
 
+@pytest.mark.slow
 def test_anonymous_values_keep_orders_sums_and_concatenations() -> None:
     heap = [("a", "insert", None, 7000, 0, 1), ("a", "insert", None, 900, 2, 3), ("b", "poll", None, 7000, 4, 5)]
     first, _, second, _, _, polled = calls_of(tracekit.shrink(heap, anonymize=True))
@@ -172,6 +176,7 @@ def test_anonymizing_refuses_if_the_violation_is_lost(monkeypatch: pytest.Monkey
         tracekit.shrink(STALE, anonymize=True)
 
 
+@pytest.mark.slow
 def test_the_budget_counts_steps() -> None:
     one, other = (tracekit.shrink("raft-lost-entry", budget="0.5s") for _ in range(2))
     assert not one.minimal and 13 < len(one.trace) == len(other.trace) < one.original_events
@@ -180,6 +185,7 @@ def test_the_budget_counts_steps() -> None:
         tracekit.shrink("raft-lost-entry", budget="1ms")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mark", [None, [], {"check": 1}, {"check": "a", "anomaly": "b", "skew_ns": "x"}])
 def test_a_damaged_mark_is_an_error(mark: Any) -> None:
     trace = tracekit.shrink(STALE).trace
@@ -212,6 +218,7 @@ def test_the_command_writes_nothing_that_it_should_not(stale: str, capsys: pytes
     assert Path(stale).read_bytes() == before and len(list(Path().iterdir())) == 2
 
 
+@pytest.mark.slow
 def test_the_excerpts_in_a_folder_are_separate_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     for name in ("raft-two-leaders", "history-stale-read", "history-unwritten-value", "lock-held-by-two"):
         tracekit.shrink(name).write(tmp_path / f"{name}.jsonl")

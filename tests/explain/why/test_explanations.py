@@ -103,6 +103,7 @@ def replay(ops: list[Op], family: many.Family) -> list[Any]:
     return states
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", sorted({*OBJECTS, *(family.model for family in many.FAMILIES)}))
 def test_sentences_about_a_linearization_are_true(model: str) -> None:
     rng, understood = random.Random(model), 0
@@ -127,6 +128,7 @@ def test_sentences_about_a_linearization_are_true(model: str) -> None:
             understood += check_sentences(explanation, int(event[1:].partition(":")[0]), ops, order, states)
 
 
+@pytest.mark.slow
 def test_a_violated_history_never_has_all_its_responses_allowed() -> None:
     rng, seen = random.Random(1), Counter[str]()
     for _ in range(30):
@@ -142,6 +144,7 @@ def test_a_violated_history_never_has_all_its_responses_allowed() -> None:
     assert seen[LINEARIZABLE] and seen["violation"] and len(seen) > 3
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "model", ["sequential", "causal-convergence", "causal-memory", "causal", "pram", "read-your-writes"]
 )
@@ -182,6 +185,7 @@ def test_sentences_about_sessions_are_true(model: str) -> None:
     assert missed > 3
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("workload", ["registers", "lists", "repeated values", "scans", "sets", "counters"])
 def test_sentences_about_transactions_are_true(workload: str) -> None:
     rng, seen = random.Random(workload), Counter[str]()
@@ -242,6 +246,7 @@ def test_a_dequeue_is_explained_by_enqueues_that_overlapped() -> None:
     assert "a's enqueue of 1 (a:0) overlapped that enqueue, and takes effect after" in text_of(queue, 2)
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     ("model", "put", "get", "values"),
     [("register", "write", "read", 10**6), ("register", "write", "read", 3), ("queue", "enqueue", "dequeue", 10**6),

@@ -49,12 +49,14 @@ def test_the_interleaved_log_always_ends_where_the_lines_say() -> None:
     assert compared > 50 and Raft(Execution(trace)).logs.changes.replaced.any()
 
 
+@pytest.mark.slow
 def test_no_subset_raises_a_false_alarm() -> None:
     traces = [read_trace(path) for path in sorted(EXAMPLE.glob("n*"))]
     for subset in range(1, 64):
         assert not violated(join([trace for i, trace in enumerate(traces) if subset >> i & 1])), subset
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(12))
 def test_nor_do_files_that_were_cut(seed: int, tmp_path: Path) -> None:
     draw, paths = random.Random(seed), []
@@ -65,6 +67,7 @@ def test_nor_do_files_that_were_cut(seed: int, tmp_path: Path) -> None:
     assert not violated(joined(*paths))
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("file", "old", "new", "check"),
     [
@@ -92,6 +95,7 @@ def records_of(data: bytes) -> list[Record]:
     return records
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("forged", "checks"),
     [

@@ -41,6 +41,7 @@ MISREAD = {
 """By the question that its draft asks: a correct run (unsure) or a faulty one (unread)."""
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("question", MISREAD)
 def test_the_question_prevents_a_wrong_verdict(question: str) -> None:
     command, alarm = f"analyze {drafted('log', MISREAD[question])}", question.startswith("unsure")

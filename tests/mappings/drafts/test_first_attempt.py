@@ -43,6 +43,7 @@ def history(clothes: str, *, stale: bool) -> list[str]:
     return [header, *map(line, calls(stale=stale))]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("clothes", HISTORIES)
 def test_a_stale_read(clothes: str) -> None:
     right, wrong = (run(f"analyze {drafted('h', history(clothes, stale=stale))}") for stale in (False, True))
@@ -50,6 +51,7 @@ def test_a_stale_read(clothes: str) -> None:
     assert "exit 1" in wrong and "c1 read 1000 from" in wrong
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("line", [
     lambda at, who, lock, gets: row(ts=at, host=who, msg=f"lock {'acquired' if gets else 'released'}", shop=lock),
     lambda at, who, lock, gets: row(ts=at, host=who, mt=f"Lock {{Key}} {'taken' if gets else 'returned'}", Key=lock),
@@ -62,6 +64,7 @@ def test_two_locks_are_told_apart(line: Callable[..., str]) -> None:
         assert expected in run(f"analyze {drafted('l', [line(*event) for event in events])}")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("header", "line"), [
     ("", "{at} [{n}] got 2 votes, I'm the leader of term {term}"),
     ("", "{at} n{n} Election succeeded in term {term}"),
@@ -101,6 +104,7 @@ def test_balances_are_no_vector_clock() -> None:
     assert "exit 3" in run(f"analyze {drafted('b', lines)}")
 
 
+@pytest.mark.slow
 def test_logs_of_several_kinds() -> None:
     servers = drafted("servers", [f"{iso(n)} [n{n}] became leader in term {n}" for n in (1, 2)])
     clients = drafted("clients", history("arrows", stale=True))
@@ -137,6 +141,7 @@ def test_paths_into_lists_of_any_shape() -> None:
     assert found == [(f'[{2**70},null,null,"x"]', 4), ("[]", 0), *[(None, None)] * 3]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("begins", "ends"),
     [('["become leader"] [component=election]', '["retire from leader"] [component=election]'),

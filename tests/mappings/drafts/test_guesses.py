@@ -40,6 +40,7 @@ def test_lines_that_were_not_understood_are_not_ignored() -> None:
     assert "exit 3" in infer([*CALLS, CALLS[1].replace('"op"', '"verb"')])
 
 
+@pytest.mark.slow
 def test_a_log_of_chatter_alone_does_not_stop_a_run() -> None:
     assert "exit 1" in infer(ELECTION[:1], [ELECTION[0].replace("n1", "n3")], ["starting up"], options="--join")
     assert "exit 0" in infer(CALLS, [row(ts=iso(1), msg="started")], options="--join")
@@ -47,6 +48,7 @@ def test_a_log_of_chatter_alone_does_not_stop_a_run() -> None:
     assert "s1.log as drafted: 1 line" in infer(CALLS, other, options="--join")
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(
     "printed",
     ["got VoteResponse { term: 3, vote_granted: true, to: 2 }", "peer PeerState(state=LEADER, term=3)",
@@ -90,6 +92,7 @@ def test_an_unknown_status_hides_no_stale_read(status: str) -> None:
     assert "exit 3" in infer(["ts,client,op,key,value,status,took_ms", *calls])
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(
     ("event", "code"), [("local event", 0), ("takes a snapshot", 3), ("is elected", 3), ("W(x)=1 R(x)=0", 3)]
 )

@@ -271,6 +271,7 @@ LINEARIZABLE, ELECTION = "consistency.linearizable", "raft.election-safety"
 EXCLUSION, DELIVERY = "lock.mutual-exclusion", "channel.delivery"
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("log", "kind", "check"), [
     pytest.param(TABLE, "operation", LINEARIZABLE, id="csv"),
     pytest.param(TABLE.replace(",", ";"), "operation", LINEARIZABLE, id="semicolons"),
@@ -333,6 +334,7 @@ def test_a_draft_leads_to_the_right_verdict(tmp_path: Path, log: str, kind: str,
     assert result.verdict == "violated", found.text
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("log", [
     "".join(f'{{"node":"1","role":"{role}","term":{term},"vote":{vote}}}\n'
             for role, term, vote in (("leader", 1, 1), ("follower", 2, 0), ("follower", 2, 5))),
@@ -443,6 +445,7 @@ def test_any_file_gets_a_draft_or_an_error(tmp_path: Path, data: bytes) -> None:
         assert error.code.startswith("TK2")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.timeout(60)
 @pytest.mark.parametrize("long", ["a-b_", "1.", "abc", "a=", "[", '{"a":'])
 def test_lines_that_are_no_lines_of_a_log_take_no_time(tmp_path: Path, long: str) -> None:

@@ -5,10 +5,13 @@ from __future__ import annotations
 from pathlib import Path
 from random import Random
 
+import pytest
+
 from tests.mappings.drafts.planted import logs
 from tests.mappings.drafts.reverse import DAMAGES, judge, share_violated, trials
 
 
+@pytest.mark.slow
 def test_damaged_logs(tmp_path: Path) -> None:
     random, damages = Random(0), list(DAMAGES)
     some = list(logs(0))[::3]

@@ -9,11 +9,13 @@ import tracekit
 from tests.mappings.drafts.textbook import STYLES, judge
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("style", STYLES)
 def test_a_correct_and_a_buggy_run(style, tmp_path):
     assert judge(style, tmp_path)[1] == [(0, "holds"), (1, "violated")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("style", ["vector_map_without_ids", "vector_nested", "snapshot_with_clocks", "store_table"])
 def test_as_parquet(style, tmp_path):
     assert judge(style, tmp_path, parquet=True)[0] == "right"
@@ -32,6 +34,7 @@ def outcome(path, text, check):
     return result.exit_code, {c.check: str(c.verdict) for c in result.checks}.get(check)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("heading", SHORT)
 def test_short_logs(heading, tmp_path):
     check = heading.partition(":")[0]

@@ -133,6 +133,7 @@ def test_a_trace_cannot_point_at_other_files() -> None:
     assert commands(analyze("a.jsonl --format github").out)[0].startswith("::error file=a.jsonl,line=1,")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("number", "text"), [(5_001, "x"), (400, "語&" * 8_000)], ids=["many", "long"])
 def test_limits(number: int, text: str) -> None:
     case = Case("run", SAFETY, Status.VIOLATED, Place("a"), "", text + "END", ((Place("a"), text),))

@@ -86,6 +86,7 @@ def test_it_is_not_local() -> None:
         assert judge(trace_of(program(one)), SC).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 def test_an_order_is_excluded_by_the_search_alone() -> None:
     """Nothing is determined where every value was written twice; all orders are tried."""
     sessions = program(

@@ -49,6 +49,7 @@ def random_past(seed: int) -> tuple[CausalPast, nx.DiGraph, list[tuple[int, int]
     return CausalPast(np.array(name), edges, np.array(chain), columns), nx.transitive_closure(graph), writes, reads  # type: ignore[arg-type]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("verbatim", "columns", "work"), [(10**6, 100, 0), (0, 100, 0), (0, 2, 0), (0, 4, 10**9)])
 def test_conflicts_imply_all_that_the_definition_has(
     verbatim: int, columns: int, work: int, monkeypatch: pytest.MonkeyPatch
@@ -82,6 +83,7 @@ def test_a_sweep_says_why_it_stopped(monkeypatch: pytest.MonkeyPatch) -> None:
     assert len(conflicts.read) == 2 and "more than 2 pairs" in str(conflicts.reason)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("shortcut", ["views", "one order", "omitted conflicts"])
 def test_short_histories_get_the_verdicts_of_the_definitions(shortcut: str, monkeypatch: pytest.MonkeyPatch) -> None:
     if shortcut == "omitted conflicts":
@@ -110,6 +112,7 @@ def replicated(random: Random, operations: int) -> list[list[Op]]:
     return sessions
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("work", [0, 10**9])
 def test_views_agree_with_saturation(work: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(views, "kernels", lambda name, **_: kernels(name, work))

@@ -104,6 +104,7 @@ def test_chains_agree_with_the_definition(pieces: str, search: Search) -> None:
         assert decided > 40
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("pieces", PIECES)
 def test_a_late_violation_is_explained_as_by_a_search_of_the_whole_key(pieces: str) -> None:
     rng, broken = random.Random(pieces), 0
@@ -120,6 +121,7 @@ def test_a_late_violation_is_explained_as_by_a_search_of_the_whole_key(pieces: s
     assert broken or pieces == "repeated"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pieces", PIECES)
 def test_every_window_of_a_linearizable_key_is_linearizable(pieces: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(chains, "BEFORE", 0)

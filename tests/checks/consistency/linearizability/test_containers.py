@@ -116,6 +116,7 @@ def test_verdict_and_certificate_are_those_of_the_definition(model: str, seed: i
     assert not check(ops, model), ops
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", MODELS)
 def test_many_keys_at_once_compiled_or_not_agree_with_the_search(model: str) -> None:
     rng = random.Random(5)
@@ -135,6 +136,7 @@ def test_many_keys_at_once_compiled_or_not_agree_with_the_search(model: str) -> 
     assert set(interpreted.broken) == set(searched.broken) & judged and interpreted.broken
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", ["queue", "stack"])
 @pytest.mark.parametrize("scale", [1, 10**6])
 def test_guessed_results_of_open_removals_agree_with_the_definition(
@@ -159,6 +161,7 @@ def test_guessed_results_of_open_removals_agree_with_the_definition(
         assert (key not in findings.broken) == linearizable_object(ops, *OBJECTS[model]), ops
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "entry", [e for e in manifest() if e["path"].startswith("containers/")], ids=lambda e: e["path"]
 )

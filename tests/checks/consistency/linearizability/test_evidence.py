@@ -239,6 +239,7 @@ def test_the_page_is_complete() -> None:
     assert tuple(page) == HEADINGS and all(page.values())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("entry", [e for e in manifest() if e["format"] == "jepsen-log"], ids=lambda e: e["path"])
 def test_recorded_runs_of_etcd_get_the_expected_verdict(entry: dict[str, str]) -> None:
     [trace] = formats()["jepsen-log"].read(corpus(entry["path"]))
@@ -248,6 +249,7 @@ def test_recorded_runs_of_etcd_get_the_expected_verdict(entry: dict[str, str]) -
 EDN = [e for e in manifest() if e["format"] == "jepsen-edn" and e.get("check") == "consistency.linearizable"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("entry", EDN, ids=lambda e: e["path"])
 def test_histories_of_knossos_and_porcupine_get_the_expected_verdict(entry: dict[str, str]) -> None:
     [trace] = formats()["jepsen-edn"].read(corpus(entry["path"]))

@@ -40,6 +40,7 @@ def outcome(model: str | None, *calls: Call, **more: Any) -> str:
     return found.violations[0].anomaly if found.violations else str(found.verdict)
 
 
+@pytest.mark.slow
 def test_a_long_fork_is_two_reads_of_which_neither_saw_all_that_the_other_saw() -> None:
     writes = [(key, "write", [["w", key, 1]], [["w", key, 1]]) for key in (0, 1)]
     for one, other in product([set(), {0}, {1}, {0, 1}], repeat=2):
@@ -72,6 +73,7 @@ def test_a_workload_takes_the_options_of_its_model() -> None:
     assert outcome("dirty-reads:initial=0", (0, "read", None, [0, 0])) == "holds"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("answer", "end"), [({3: 1}, "ok"), ({}, "ok"), (3, "info"), (3, "fail")])
 def test_monotonic_counters_never_go_back(answer: Any, end: str) -> None:
     possible = {"ok": {1}, "info": {0, 1}, "fail": {0}}[end]
@@ -81,6 +83,7 @@ def test_monotonic_counters_never_go_back(answer: Any, end: str) -> None:
         assert str(found.verdict) == ("holds" if set(seen) <= possible and seen[0] <= seen[1] else "violated"), seen
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("initial", [-1, 0])
 def test_increments_without_an_answer_explain_one_value_each_after_they_began(initial: int) -> None:
     for one, other in product(range(4), repeat=2):
@@ -100,6 +103,7 @@ def test_two_increments_with_one_result_are_a_lost_update() -> None:
     assert outcome("monotonic", (0, "inc", 3, {3: 0}), (1, "inc", 3, {3: 0})) == "lost-update"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("end", ["ok", "info", "fail"])
 def test_sequential_reads_miss_no_subkey_after_they_have_seen_one(end: str) -> None:
     for there in product((False, True), repeat=3):

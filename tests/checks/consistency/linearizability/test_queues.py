@@ -89,6 +89,7 @@ def many_values(model: str, clients: int) -> list[Op]:
     return ops
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", ["queue", "stack"])
 def test_fifty_clients_and_five_values_are_decided(model: str) -> None:
     found = judged(many_values(model, 50), model)

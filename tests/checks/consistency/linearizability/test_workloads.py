@@ -136,6 +136,7 @@ def swaps(rng: random.Random) -> list[Call]:
     return [*calls, ("b", "read", None, value)]
 
 
+@pytest.mark.slow
 def test_a_compare_and_set_reads_and_writes_for_causal_checks() -> None:
     rng = random.Random(14)
     for _ in range(30):

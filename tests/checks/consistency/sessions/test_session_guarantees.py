@@ -177,6 +177,7 @@ def test_components_and_cycles_by_networkx(edges: list[tuple[int, int]]) -> None
         assert len(steps) == min(map(len, nx.simple_cycles(graph.subgraph(component))))
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(5))
 def test_many_random_operations_compiled(seed: int) -> None:
     """A single store answers, so all four hold; then one read goes back to a value replaced long ago."""
