@@ -46,10 +46,6 @@ def _whole(run: Run, process: str, place: int) -> bool:
     return starts and bool(mine) and place in run.past[mine[-1]]
 
 
-def _is_internal(run: Run, place: int) -> bool:
-    return run.rows[place]["kind"] == "internal"
-
-
 def least_quorum(run: Run) -> set[Any]:
     """Requests before which the proposer had heard of too few promises, its own taken for granted."""
     found = set()
@@ -91,9 +87,7 @@ def least_validity(run: Run) -> set[Any]:
     for instance, value in validity(run):
         places = [e for e, _, i, _, v in run.requests if (i, v) == (instance, value)]
         shown = proposers <= {p for _, p, *_ in run.submitted}
-        # An accept request that is neither sent nor received names no proposer, but it may be the value's first use.
-        anonymous = [e for e, _, i, _, v in run.received if (i, v) == (instance, value) and _is_internal(run, e)]
-        if places and shown and all(_whole(run, p, min(places + anonymous)) for p in proposers):
+        if places and shown and all(_whole(run, p, places[0]) for p in proposers):
             found.add((instance, value))
     return found
 

@@ -154,17 +154,17 @@ def test_definitions_on_nonsense(rows: list[Row]) -> None:
         assert (result.violations_total, result.verdict) == (named[name].violations_total, named[name].verdict)
 
 
-def test_a_log_must_continue_past_the_first_use_of_a_value_even_by_an_unknown_proposer() -> None:
+@pytest.mark.parametrize("earlier_use", ["paxos.accept", "paxos.accepted"])
+def test_a_log_that_continues_past_a_later_use_shows_that_a_value_was_never_submitted(earlier_use: str) -> None:
     init = {"kind": "internal", "name": "paxos.init", "paxos.acceptors": ["a", "c"]}
     accept = {"name": "paxos.accept", "paxos.ballot": 0, "paxos.value": "z", "paxos.instance": 1}
     starts = [{"process": "a", **init}, {"process": "c", **init}]
-    anonymous = {"process": "a", "kind": "internal", **accept}
+    concurrent = {"process": "a", "kind": "internal", **accept, "name": earlier_use}
     proposer = [
         {"process": "c", "kind": "internal", "name": "paxos.submit", "paxos.value": "x", "paxos.instance": 1},
-        {"process": "c", "kind": "send", "message": 1, **accept},
+        {"process": "c", "kind": "send", "message": 1, **accept, "paxos.ballot": 1},
     ]
-    assert compare([*starts, *proposer], ["a", "c"])["paxos.validity"].verdict is Verdict.VIOLATED
-    assert compare([*starts, anonymous, *proposer], ["a", "c"])["paxos.validity"].verdict is Verdict.UNKNOWN
+    assert compare([*starts, concurrent, *proposer], ["a", "c"])["paxos.validity"].verdict is Verdict.VIOLATED
 
 
 @pytest.mark.parametrize("values", ["xy", "yx"])

@@ -75,8 +75,11 @@ def _never_submitted(paxos: Paxos, used: PaxosSteps) -> Bool:
     proposed = paxos.requests[paxos.requests.process >= 0]
     records = paxos.in_run(lambda run: run.shows(run.named("paxos.submit")))
     records &= ~paxos.shows(paxos.named("paxos.submit") & (paxos.proposed < 0))
-    recorded = paxos.records_until(used.at, records)[:, paxos.in_run(_proposers)]
-    sure: Bool = np.all(recorded, axis=1) & used.among(proposed, "instance", "value")
+    # The submission comes before every use of the value, so logs that continue past any one of them would show it.
+    uses = used + proposed[proposed.among(used, "instance", "value")]
+    recorded = paxos.records_until(uses.at, records)[:, paxos.in_run(_proposers)]
+    covered = uses[np.all(recorded, axis=1)]
+    sure: Bool = used.among(covered, "instance", "value") & used.among(proposed, "instance", "value")
     # A value that was learned but cannot have been chosen was never proposed.
     learned = ~used.among(paxos.requests + paxos.acceptances, "instance", "value")
     sure[learned] = _majority_accepted(paxos, used[learned]) == NO
