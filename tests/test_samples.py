@@ -13,7 +13,7 @@ import pyarrow.parquet as pq
 import pytest
 
 from sample_traces import recipes
-from tracekit.analysis.whole import analyze
+from tests.samples import result_of
 from tracekit.registry import checks
 from tracekit.trace.parquet import read_parquet, to_table
 
@@ -36,7 +36,7 @@ def test_a_sample(entry: dict[str, Any]) -> None:
     assert to_table(again).equals(to_table(trace), check_metadata=True), (
         "python sample_traces/generate.py makes it anew"
     )
-    result = analyze(trace)
+    result = result_of(Path(entry["path"]).stem)
     assert (str(result.verdict), result.exit_code, len(trace)) == (
         entry["verdict"],
         entry["exit_code"],

@@ -1,30 +1,29 @@
 """What is done for speed changes no result. The samples are small, so here they are sent the ways of large traces."""
 
 import os
-from pathlib import Path
 from typing import Any
 
 import pytest
 
+import tracekit
+from tests.samples import FOLDER, NAMES, result_of
 from tracekit.analysis import request, whole
 from tracekit.base import arrays as sets
 from tracekit.base import threads
 from tracekit.registry import check_names, checks
 from tracekit.trace import packed, row_groups
 
-SAMPLES = sorted((Path(__file__).parents[2] / "sample_traces").glob("*.parquet"))
 
-
-def findings(path: Path) -> list[Any]:
-    return [(c.check, c.verdict, c.examined, c.reasons, c.remark, c.violations) for c in whole.analyze(path).checks]
+def findings(result: tracekit.Result) -> list[Any]:
+    return [(c.check, c.verdict, c.examined, c.reasons, c.remark, c.violations) for c in result.checks]
 
 
 @pytest.mark.sweep(quick=3)
-@pytest.mark.parametrize("path", SAMPLES, ids=lambda path: path.stem)
+@pytest.mark.parametrize("name", NAMES)
 def test_all_checks_imported_keys_and_columns_packed_and_read_in_parallel(
-    path: Path, monkeypatch: pytest.MonkeyPatch
+    name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    usual = findings(path)
+    usual = findings(result_of(name))
     monkeypatch.setattr(request, "checks_about", lambda topics: checks())
     monkeypatch.setattr(sets, "MANY", 1)
     monkeypatch.setattr(threads, "MIN_SLICE", 7)
@@ -33,7 +32,7 @@ def test_all_checks_imported_keys_and_columns_packed_and_read_in_parallel(
     monkeypatch.setattr(row_groups, "TEXT_BATCH", 611)
     for module in (packed, row_groups, whole):
         monkeypatch.setattr(module, "MIN_PACKED", 1)
-    assert findings(path) == usual
+    assert findings(tracekit.analyze(FOLDER / f"{name}.parquet")) == usual
 
 
 def test_checks_are_known_by_their_pages() -> None:

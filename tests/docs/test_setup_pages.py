@@ -1,6 +1,7 @@
 """The pages that begin by installing tracekit. `.ci/run` runs the README's installation, so here it is left out."""
 
 import re
+import shutil
 import tomllib
 
 import pytest
@@ -37,13 +38,13 @@ def test_installation(tmp_path):
 
 
 def test_contributing(tmp_path):
-    """This includes the strict build of the site."""
-    options = {"pytest": " --collect-only -n 0", "mkdocs": f" --site-dir {tmp_path}"}
+    """The commands rewrite generated files and build the site, so they run in a copy of the checkout."""
+    copy = shutil.copytree(ROOT, tmp_path / "checkout", ignore=shutil.ignore_patterns(".*", "site", "cases"))
+    run_by_ci = [*(ROOT / ".ci/run").read_text("utf-8").splitlines(), "pytest -q"]
     for command in commands(installed("docs/development/contributing.md")):
-        program = command.line.split()[0]
-        if program in ("ruff", "mypy"):
-            assert command.line in (ROOT / ".ci/run").read_text().splitlines()
+        if command.line.split()[0] in ("ruff", "mypy", "pytest"):
+            assert command.line in run_by_ci
         else:
-            done = shell(command.line + options.get(program, ""), ROOT)
+            done = shell(command.line, copy)
             assert done.returncode == 0, f"{command.line}\n{done.stdout}{done.stderr}"
-    assert "Find a stale read" in (tmp_path / "search/search_index.json").read_text("utf-8")
+    assert "Find a stale read" in (copy / "site/search/search_index.json").read_text("utf-8")

@@ -6,12 +6,14 @@ import dataclasses
 import importlib
 import json
 import pickle
+from collections import ChainMap
 from pathlib import Path
 
 import pytest
 
 import tracekit
 from tests.released import surface
+from tests.samples import result_of
 from tracekit import CheckResult, Execution, Options, Run, api
 from tracekit.base.pages import pages
 from tracekit.base.statements import Code
@@ -20,8 +22,8 @@ HERE = Path(__file__).parent
 RELEASES = {path.stem.removeprefix("surface-"): json.loads(path.read_text()) for path in HERE.glob("surface-*.json")}
 LATEST = RELEASES["9c30a57"]
 REORDERED = {"6eb85e2": ["python tracekit:CheckResult", "python tracekit:Run"]}
-VIOLATIONS = json.loads((HERE / "violations-8ebfef3.json").read_text())
-"""By sample and check: the number of violations, then the names of their anomalies."""
+VIOLATIONS = dict(ChainMap(*(json.loads(path.read_text()) for path in sorted(HERE.glob("violations-*.json")))))
+"""By sample and check: the number of violations, then the names of their anomalies. Each release adds its new ones."""
 
 
 @pytest.fixture(scope="module")
@@ -110,12 +112,13 @@ def test_todays_order_of_fields_works(value):
 
 
 def test_anomalies_keep_their_names():
-    assert set((HERE / "anomalies-8ebfef3.txt").read_text().split()) <= set(pages("anomalies"))
+    released = {name for path in HERE.glob("anomalies-*.txt") for name in path.read_text().split()}
+    assert released and released <= set(pages("anomalies"))
 
 
 @pytest.mark.parametrize("sample", VIOLATIONS)
 def test_violations_are_named_and_counted_as_baselines_store_them(sample):
-    violated = [check for check in tracekit.analyze(sample).required if check.verdict == "violated"]
+    violated = [check for check in result_of(sample).required if check.verdict == "violated"]
     found = {c.check: [c.violations_total, *sorted({v.anomaly for v in c.violations})] for c in violated}
     assert found == VIOLATIONS[sample]
 

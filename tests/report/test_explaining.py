@@ -6,7 +6,6 @@ import json
 import shlex
 from collections.abc import Callable
 from dataclasses import replace
-from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +15,7 @@ import tracekit
 from tests.report.browser import Tab
 from tests.report.runs import HOSTILE, end_times_only
 from tests.report.test_data import SCHEMA
+from tests.samples import result_of
 from tracekit.api.result import Result
 from tracekit.cli.main import main
 from tracekit.explain.why import explain
@@ -36,17 +36,12 @@ LOGS = {
 }
 
 
-@cache
-def analyze_sample(name: str) -> Result:
-    return tracekit.analyze(SAMPLES / f"{name}.parquet")
-
-
 @pytest.fixture
 def show(tab: Tab, tmp_path: Path) -> Opener:
     """Opens the report of a result or of a sample."""
 
     def show_(run: Result | str, place: str = "", **window: Any) -> Result:
-        result = analyze_sample(run) if isinstance(run, str) else run
+        result = result_of(run) if isinstance(run, str) else run
         SCHEMA.validate({"window": 0, "runs": [Report(result, result.require_execution()).data()]})
         result.write_html(tmp_path / "page.html")
         tab.open(tmp_path / "page.html", place, **window)
@@ -176,7 +171,7 @@ def test_leaders_are_reachable_beside_a_violation(tab: Tab, show: Opener) -> Non
 
 
 def test_the_picture_of_leaders_ends_where_their_list_does() -> None:
-    result = analyze_sample("multi-paxos-ignore-reports")
+    result = result_of("multi-paxos-ignore-reports")
     facts = result["timing.leaders"].facts
     picture = leaders_picture({**facts, "leaders": facts["leaders"][:2]}, result.require_execution())
     assert picture["until"] == picture["leaders"][1]["start"] < picture["last"]

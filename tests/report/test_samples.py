@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 
-import tracekit
 from tests.report.browser import DRAWN, Tab
 from tests.report.fonts import USE_NARROW_FONT, WIDE_FONT, fonts_in_use
 from tests.report.runs import end_times_only
+from tests.samples import result_of
 from tracekit.api.result import Result
 from tracekit.report.html.data import Report
 from tracekit.report.html.page import page
@@ -102,7 +102,7 @@ def flaws(tab: Tab, reports: Sequence[Report]) -> list[str]:
 @pytest.fixture(scope="module")
 def sample() -> Callable[[str], Report]:
     """Returns a sample's report by name. Each sample is analyzed only once."""
-    return cache(lambda name: report_of(name, tracekit.analyze(SAMPLES[name])))
+    return cache(lambda name: report_of(name, result_of(name)))
 
 
 @pytest.mark.parametrize("first", range(PAGES))

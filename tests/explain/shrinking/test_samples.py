@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 import tracekit
+from tests.samples import result_of
 from tracekit.analysis.blame import causes_first
 
 FOLDER = Path(__file__).parents[3] / "sample_traces"
@@ -20,7 +21,7 @@ VIOLATED = [sample["path"] for sample in SAMPLES if sample["verdict"] == "violat
 @pytest.mark.parametrize("name", VIOLATED)
 def test_a_violated_sample(name: str, tmp_path: Path) -> None:
     original = tracekit.read_trace(FOLDER / name)
-    first = causes_first(tracekit.analyze(original).required)[0].violations[0]
+    first = causes_first(result_of(Path(name).stem).required)[0].violations[0]
     excerpt = tracekit.shrink(original)
     assert excerpt.minimal and len(excerpt.trace) <= 16
     for row in range(len(excerpt.trace)):
