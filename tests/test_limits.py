@@ -59,6 +59,8 @@ def in_own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def capped(line: str, cap: int = 1000 * MB, *, machine: int = 0, given: bytes = b"") -> tuple[int, str]:
     """Runs tracekit in a process that can allocate `cap` bytes. machine: the memory that it believes to be there."""
+    if sys.platform != "linux":
+        pytest.skip("only Linux enforces this limit on memory")
     start = f"import resource; resource.setrlimit(resource.RLIMIT_DATA, ({cap}, {cap}))\n"
     if machine:
         Path(".memory").write_text(str(machine))
@@ -102,6 +104,7 @@ class TestExpansion:
         save({"log": pack(STALE) + repeated(pack, SMALL + 1 - len(STALE), b" ", 1 << 22)})
         assert_refused(capped("analyze log"), "TK117", "compression ratio", f"{MAX_RATIO:,} times", "unpack it")
 
+    @pytest.mark.slow
     def test_the_limit_itself_is_read(self) -> None:
         save({"log": repeated(zstd, SMALL)})
         assert len(text.read_binary(Path("log"))) == SMALL
@@ -306,6 +309,7 @@ class TestNesting:
         code, size = outcome(deep)
         assert code == 3 or (code, size) == outcome(last)
 
+    @pytest.mark.slow
     def test_a_deep_page_of_an_export(self) -> None:
         log = LOGS["mapped-pages"]
         *lines, last = text_of(log.write(Random(1), False)).splitlines()
@@ -380,6 +384,7 @@ class TestFields:
         write(5000)
         assert len(read_trace("table").columns) >= 4998
 
+    @pytest.mark.slow
     def test_json_keeps_the_fields_that_checks_read(self) -> None:
         junk = {"process": "n1", "kind": "internal", **{f"a{k}": 1 for k in range(MAX_FIELDS - 2)}}
         leaders = [{"process": name, "kind": "internal", "raft.role": "leader", "raft.term": 1} for name in "ab"]

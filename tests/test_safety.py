@@ -20,6 +20,7 @@ from hypothesis import strategies as st
 from benchmarks import recordings
 from benchmarks.workloads.objects import registers
 from benchmarks.workloads.schedule import Schedule
+from tests.platforms import needs_linux
 from tracekit import Execution, Recorder, Run, TracekitError, Verdict, analyze, read_trace
 from tracekit.checks.consistency.causal.order import chains_of
 from tracekit.order.skew import UNDECLARED, Skew
@@ -106,6 +107,7 @@ class TestHostileTexts:
         done = shell("tracekit analyze x.log", tmp_path)
         assert done.returncode == 2 and "TK203" in done.stderr and "timed out" in done.stderr
 
+    @pytest.mark.slow
     def test_a_long_expression(self, tmp_path: Path) -> None:
         (tmp_path / "x.log").write_text("(?<host>a)(?<clock>b)(?<event>c)" + "[" * 10**6 + "\n\nabc")
         with pytest.raises(TracekitError, match="at most 4000 characters"):
@@ -152,12 +154,14 @@ class TestOutputs:
         assert done.returncode == 2 and "TK109" in done.stderr and "raft.commit-current-term" in done.stdout
         assert (tmp_path / "style.css").read_text() == "old" and not list(tmp_path.glob("*.partial"))
 
+    @pytest.mark.slow
     def test_so_do_other_outputs(self, tmp_path: Path) -> None:
         done = shell("tracekit analyze raft-figure8 --format sarif=/dev/full --format junit=/dev/stdout", tmp_path)
         assert done.returncode == 2 and "TK109" in done.stderr and "<testsuites" in done.stdout
 
     @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("redirected", [">/dev/full", "&>/dev/full"])
+    @needs_linux
     def test_a_full_disk_is_no_violation(self, tmp_path: Path, redirected: str) -> None:
         assert shell(f"tracekit analyze raft-healthy {redirected}", tmp_path).returncode == 2
 

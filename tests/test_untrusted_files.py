@@ -31,6 +31,7 @@ def declaring(declarations: dict[str, object], rows: str = STALE) -> str:
     return json.dumps({"tracekit.version": 1, "tracekit.run": declarations}) + "\n" + rows
 
 
+@pytest.mark.slow
 def test_no_model_that_a_trace_names_is_run() -> None:
     for model in ("own.py", "own.py:M", *(f"{name}:/../own.py" for name in models())):
         save({"run.jsonl": declaring({"model": model})})

@@ -18,7 +18,7 @@ def findings(result: tracekit.Result) -> list[Any]:
     return [(c.check, c.verdict, c.examined, c.reasons, c.remark, c.violations) for c in result.checks]
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", NAMES)
 def test_all_checks_imported_keys_and_columns_packed_and_read_in_parallel(
     name: str, monkeypatch: pytest.MonkeyPatch

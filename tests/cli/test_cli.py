@@ -101,6 +101,7 @@ class TestOutput:
             assert "\u202e" not in out
             assert "red" in out
 
+    @pytest.mark.slow
     def test_a_file_name_cannot_fake_a_line(self, tracekit: Run, traces: Path) -> None:
         name = "x\nHOLDS         all checks\u2028.parquet"
         (traces / "bad.parquet").rename(traces / name)
@@ -131,6 +132,7 @@ class TestOutput:
         jsonschema.validate(out, SCHEMA)
         assert (out["verdict"], len(out["runs"]), out["errors"][0]["code"]) == ("unreadable", 2, "TK105")
 
+    @pytest.mark.slow
     def test_json_of_one_that_cannot_be_read(self, tracekit: Run) -> None:
         done = tracekit("analyze", "none.parquet", "--format", "json")
         out = json.loads(done.stdout)
@@ -297,6 +299,7 @@ class TestSimulateAndConvert:
         assert "error" in done.stderr.lower()
         assert not (tmp_path / "run.parquet").exists()
 
+    @pytest.mark.slow
     def test_output_that_cannot_be_written(self, tracekit: Run) -> None:
         done = tracekit("simulate", "raft", "--operations", "5", "-o", "no/such/folder/run.parquet")
         assert done.returncode == 2

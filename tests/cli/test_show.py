@@ -22,6 +22,7 @@ from tracekit.trace.parquet import read_parquet, write_parquet
 HEALTHY = str(Path(__file__).parents[2] / "sample_traces" / "raft-healthy.parquet")
 
 
+@pytest.mark.slow
 def test_the_whole_has_a_line_a_process(tracekit: Run) -> None:
     done = tracekit("show", HEALTHY)
     assert done.returncode == 0, done.stderr
@@ -30,6 +31,7 @@ def test_the_whole_has_a_line_a_process(tracekit: Run) -> None:
     assert "next: tracekit show" in done.stdout
 
 
+@pytest.mark.slow
 def test_around_an_event(tracekit: Run) -> None:
     done = tracekit("show", HEALTHY, "--around", "n1:20")
     assert done.returncode == 0, done.stderr
@@ -71,6 +73,7 @@ def test_a_possible_state(tracekit: Run) -> None:
     assert "in flight" in done.stdout
 
 
+@pytest.mark.slow
 def test_an_impossible_state(tracekit: Run) -> None:
     done = tracekit("show", HEALTHY, "--possibly", 'raft.role["n1"] == "king"')
     assert done.returncode == 0
@@ -116,6 +119,7 @@ def test_names_from_a_trace_do_not_reach_the_terminal_raw(tracekit: Run, tmp_pat
         assert not set("\x1b\x07\u202e") & set(done.stdout)
 
 
+@pytest.mark.slow
 def test_the_page_is_served_until_ctrl_c(monkeypatch: pytest.MonkeyPatch) -> None:
     fetched: Queue[tuple[str, bytes]] = Queue()
 

@@ -115,6 +115,7 @@ def test_a_garbled_event_may_matter(name: str, tmp_path: Path) -> None:
         assert [shape.place for shape in account.shapes if shape.fields] == ["run.log:6"], remains
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("ending", [".parquet", ".jsonl", ".csv"])
 def test_converting_does_not_unblock_a_pass(ending: str, tmp_path: Path) -> None:
     log = LOGS["jepsen-log"]

@@ -162,6 +162,7 @@ BUGS: list[tuple[str, Callable[[Cluster], object]]] = [
 ]
 
 
+@pytest.mark.sweep(quick=3)
 @schemas
 @pytest.mark.parametrize(("check", "bug"), BUGS)
 def test_planted_bugs(tmp_path: Path, tag: str, check: str, bug: Callable[[Cluster], object]) -> None:

@@ -72,6 +72,7 @@ AFTER_A_PUT = {
 }
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("case", AFTER_A_PUT)
 def test_requests(tmp_path: Path, case: str) -> None:
     calls, exit_code = AFTER_A_PUT[case]

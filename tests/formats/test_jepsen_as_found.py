@@ -117,6 +117,7 @@ def test_calls_without_a_process_are_paired_if_they_alternate(tmp_path: Path) ->
 SKEW = maps("0 txn [[:r 1 nil] [:w 2 1]]; 1 txn [[:r 2 nil] [:w 1 1]]")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("recorded", "required", "code"), [
     ("{:args []\n :workload :txn-rw-register\n :consistency-models (:read-committed)}", ["read-committed"], 0),
     ("{:name \"x\",\n :consistency-models\n [:snapshot-isolation :serializable]}", ["serializable", "snapshot"], 1),
@@ -153,6 +154,7 @@ def polls(process: int, *batches: str) -> str:
 ASSIGNED = f'{SENT}; 2 assign ["k"]; {polls(2, "123")}; 1 assign ["k"]'
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("calls", "expected"), [
     (f"{ASSIGNED}; {polls(1, '2', '', '3')}", ""),
     (f"{ASSIGNED}; {polls(1, '1', '3')}", "record-skipped"),

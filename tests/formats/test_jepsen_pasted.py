@@ -13,6 +13,7 @@ from tracekit.errors import TracekitError
 TERMINAL = "INFO [2025-01-02 03:04:05,678] jepsen worker 0 - jepsen.util "
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(("read", "code"), [(2, 0), (1, 1)])
 @pytest.mark.parametrize(("before", "each", "after"), [
     ("It fails (see below):\n```clj\n", "{}\n", "```\nAny idea?"),
@@ -112,6 +113,7 @@ CIRCULAR = "; ".join(
 )
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("level", "calls", "code"), [
     ("read-committed", BEHIND_ITS_SESSION, 0), ("read-committed", GOES_BACK, 0), ("read-committed", CIRCULAR, 1),
     ("strong-session-read-committed", BEHIND_ITS_SESSION, 1), ("strong-session-read-committed", GOES_BACK, 0),

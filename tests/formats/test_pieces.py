@@ -112,6 +112,7 @@ def test_the_kernel_accepts_only_json_and_writes_it_as_the_encoder_does(work: in
         assert written == scan._canonical_json(json.dumps(json.loads(texts[row]))), texts[row]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("work", [-1, 0], ids=["interpreted", "compiled"])
 def test_the_kernel_writes_maps_sets_and_symbols_as_the_parser_does(work: int) -> None:
     def parse(text: str) -> str | None:

@@ -52,6 +52,7 @@ def read(folder: Path, data: bytes) -> Trace:
     return read_trace(folder / "history")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", NAMES)
 def test_what_is_written_is_recognised_and_read_back(name: str, tmp_path: Path) -> None:
     random = Random(name)

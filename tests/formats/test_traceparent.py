@@ -32,6 +32,7 @@ def test_lines(tmp_path: Path, line: str, process: str) -> None:
     assert trace.fields(0)["time_ns"] == 1772359200 * 10**9
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("a", "b", "senders"), [
     (f"{EARLY} {ONE}", f"{LATE} {ONE}\n{LATE} again {ONE}", ["a:0"]),
     (f"{EARLY} {ONE}", f"{LATE} {TWO}", []),

@@ -95,6 +95,7 @@ def test_a_second_leader(copy: Path) -> None:
     assert outcome(copy) == (1, {"two-leaders-in-epoch"})
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("removed", "exit_code"), [("zk3/*/*.2*", 0), ("*/*/log.1*", 0), ("zk3/*/snapshot.*", 3), ("zk3/*/snapshot.2*", 1)],
     ids=["uncommitted tail", "purged logs", "snapshots elsewhere", "the leader's snapshot was never stored"],

@@ -66,6 +66,7 @@ def test_an_archive_is_a_folder(pack) -> None:
     assert sorted(path.name for path in Path().iterdir()) == ["ci", "runs.pack"]
 
 
+@pytest.mark.slow
 def test_a_format_of_folders_in_an_archive() -> None:
     shutil.make_archive("cluster", "tar", FAULTS)
     packed, plain = (tracekit.analyze(source) for source in ("cluster.tar", FAULTS))

@@ -34,6 +34,7 @@ def test_every_command_takes_it() -> None:
     assert "exit 1" in run("analyze h.csv")
 
 
+@pytest.mark.slow
 def test_standard_input_and_gzip() -> None:
     assert "exit 1" in run("analyze - --from infer", STALE)
     two_leaders()
@@ -66,6 +67,7 @@ def test_a_known_format_needs_no_draft() -> None:
     assert "exit 0" in run("analyze h.edn --from infer")
 
 
+@pytest.mark.slow
 def test_a_named_file_is_drafted_and_one_in_a_folder_is_not() -> None:
     Path("logs").mkdir()
     Path("logs/h.csv").write_text(STALE)

@@ -108,6 +108,7 @@ def test_the_cases_at_random_cuts() -> None:
     assert doubted <= {"call-and-answer-written-together"}  # Only its later lines show that :time orders it.
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("log", "toml"), [example[:2] for example in EXAMPLES if example[1]])
 def test_the_examples_of_mappings(log: str, toml: str) -> None:
     path, formats = save("some.log", log.rstrip("\n")), [str(save("some.toml", toml))]
@@ -227,6 +228,7 @@ def _calls_over_days(count: int) -> list[str]:
     return lines
 
 
+@pytest.mark.slow
 def test_times_roll_over_and_names_of_operations_keep_their_numbers() -> None:
     assert_same_however_cut(save("app.log", _calls_over_days(14)), [str(save("app.toml", TEXT))])
 
@@ -240,6 +242,7 @@ def test_a_line_is_judged_again_once_events_look_like_it() -> None:
     assert pieces[-1].set_aside.describe_relevant(bool)
 
 
+@pytest.mark.slow
 def test_a_carried_process_and_a_column_that_comes_later() -> None:
     toml = '[event]\nprocess = { column = "node", carry = true }\nkind = "kind"\nlamport = "clock"\nwhy = "why"'
     rows = [{"kind": "internal", "clock": k} | ({} if k % 4 else {"node": f"n{k % 3}"}) for k in range(14)]
@@ -252,6 +255,7 @@ def test_a_carried_process_and_a_column_that_comes_later() -> None:
         feed(save("app.jsonl", rows), ["app.toml"], [100])
 
 
+@pytest.mark.slow
 def test_calls_with_a_start_and_an_end() -> None:
     formats = [str(save("m.toml", mapping("ms")))]
     rows = [f"c{k % 3},write,x,{k},{10 * k},{10 * k + 25}" for k in range(12)]
@@ -260,6 +264,7 @@ def test_calls_with_a_start_and_an_end() -> None:
     assert "their order matters" in doubts(feed(path, formats, every_line(path))[-1])
 
 
+@pytest.mark.slow
 def test_computed_ends_are_moved_across_pieces() -> None:
     chance, toml = random.Random(0), mapping("ms").replace('end = { column = "end"', 'duration = { column = "end"')
     rows = [f"c{k % 10},write,x,{k},{k},{chance.randrange(9, 12)}" for k in range(7000)]

@@ -30,7 +30,7 @@ def pieces(names: str, read: int, times: tuple[str, ...] = TIMES) -> None:
     save({"m.toml": CALLS})
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("names", [
     "app.log.2.gz app.log.1 app.log", "app.log.10 app.log.9 app.log.8", "app.log.1 app.log.2 app.log",
     "app.2.log app.1.log app.log", "app.log-20260304.gz app.log-20260305 app.log",
@@ -51,6 +51,7 @@ def test_separate_keeps_them_apart() -> None:
     assert "3 runs" in run("analyze . --from m.toml --separate")[1]
 
 
+@pytest.mark.slow
 def test_long_pauses_between_dated_files_ask_for_join() -> None:
     pieces("a-20260304.log a-20260305.log a-20260306.log", 1, tuple(f"2026-03-0{day}T10:00:00Z" for day in "456"))
     code, output = run("analyze . --from m.toml")
@@ -65,6 +66,7 @@ def test_a_missing_file_blocks_a_pass_and_may_explain_a_read() -> None:
         assert code == 3 and "app.log.2 this file of the rotated log is missing" in output
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("names", ["raft.log.1 raft.log.2", "node.1 node.2", "10.0.0.1.log 10.0.0.2.log"])
 def test_numbered_nodes_are_not_one_log(names: str) -> None:
     save({name: f"2026-03-04T10:00:0{k}Z became leader in term 1\n" for k, name in enumerate(names.split())})
@@ -78,6 +80,7 @@ def test_runs_whose_times_start_again_are_not_one_log(names: str) -> None:
     assert code == 0 and "2 runs" in output
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("with_seq", [False, True])
 @pytest.mark.parametrize("kind", ["jsonl", "csv", "parquet"])
 def test_a_call_may_end_in_the_next_file(kind: str, with_seq: bool) -> None:
@@ -93,6 +96,7 @@ def test_a_call_may_end_in_the_next_file(kind: str, with_seq: bool) -> None:
     assert run(f"analyze run.{kind} run.{kind}.1")[0] == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["", "--from m.toml"])
 def test_rotated_logs_of_several_nodes(option: str) -> None:
     lines = {

@@ -60,6 +60,7 @@ def test_findings_name_the_rows_of_a_table() -> None:
     assert code == 1 and "client=a/part-0.parquet:2" in output and "all 3 rows" in output
 
 
+@pytest.mark.slow
 def test_a_drafted_data_frame_says_how_to_get_its_mapping() -> None:
     frame = calls(stale=True).to_pandas().rename(columns={"item": "key", "amount": "value"})
     (note,) = tracekit.analyze(frame).trace.accounts[0].notes
@@ -96,6 +97,7 @@ def test_folders_named_after_seeds_are_separate_runs() -> None:
     assert "2 runs" in run("analyze runs")[1]
 
 
+@pytest.mark.slow
 def test_a_trace_from_duckdb() -> None:
     """Version 2 has DELTA encodings. Ids are UUIDs, counters are decimals, and times are in microseconds."""
     duckdb.sql("""COPY (

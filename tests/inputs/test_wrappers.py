@@ -51,6 +51,7 @@ def test_a_mapping_that_reads_the_wrapper_keeps_its_meaning() -> None:
     assert tracekit.read_trace("run.log", "never.toml").processes == ("run",)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("wrapper", ["compose-timestamps", "kubectl", "journald", "journald-json"])
 def test_the_wrapper_supplies_the_time(wrapper: str) -> None:
     rows = [("a", "invoke", "write", 1), ("a", "ok", "write", 1), ("b", "invoke", "read", None), ("b", "ok", "read", 0)]
@@ -153,7 +154,7 @@ def test_containers_of_several_hosts_may_share_a_name() -> None:
     assert code == 1 and "east and west both led term 1" in output
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("option", ["", "--from m.toml"])
 @pytest.mark.parametrize("prefixes", [
     ("alpha  | ", "bravo  | "), ("#5 building\n" * 9 + "db-1  | ", "db-2  | "),

@@ -16,6 +16,7 @@ import llvmlite.binding as llvm
 import numpy as np
 import pytest
 
+from tests.platforms import needs_unix
 from tracekit.kernels import engine, order
 from tracekit.kernels.compiled import cache, machine_code, self_test
 from tracekit.kernels.compiled.symbols import undefined_symbols
@@ -183,6 +184,7 @@ unix_only = pytest.mark.skipif(os.name != "posix", reason="it needs the modes of
 @unix_only
 @pytest.mark.parametrize("mode", [0o777, 0o770])
 @pytest.mark.parametrize("level", [0, 1, 2])
+@needs_unix
 def test_a_folder_that_others_can_write_to_is_not_used(
     level: int, mode: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -198,12 +200,14 @@ def test_a_folder_that_others_can_write_to_is_not_used(
 
 
 @unix_only
+@needs_unix
 def test_a_sticky_folder_may_hold_the_cache(tmp_path: Path) -> None:
     tmp_path.chmod(0o1777)
     assert cache.folder() is not None
 
 
 @unix_only
+@needs_unix
 def test_only_the_user_root_and_a_personal_group_may_write(monkeypatch: pytest.MonkeyPatch) -> None:
     groups = {1: ("ann", []), 2: ("ann", ["bob"]), 3: ("staff", [])}
     monkeypatch.setattr(os, "geteuid", lambda: 1)
@@ -218,6 +222,7 @@ def test_only_the_user_root_and_a_personal_group_may_write(monkeypatch: pytest.M
 
 
 @unix_only
+@needs_unix
 def test_a_file_that_others_can_write_to_is_replaced(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     assert runs_compiled(MUCH)
     (file,) = tmp_path.rglob("*.kernel")

@@ -15,7 +15,7 @@ CORRECT = ["a,put,x,1,0,1", "b,get,x,1,3,4", "a,put,x,2,6,7", "b,get,x,2,9,10"]
 STALE = [*CORRECT[:3], "b,get,x,1,9,10"]
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("right", "wrong"),
     [('argument = "value"\n', ""), ('answer = "value"\n', ""), ("argument", "arguments"), ("argument", "value"),
@@ -39,6 +39,7 @@ def test_a_misspelled_setting_is_an_error(right: str, wrong: str) -> None:
         check(mapping("ms").replace(right, wrong), CORRECT)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("row", "line"), [(2, "a,put,x,,6,7"), (2, "a,put,,2,6,7"), (3, "b,get,,1,9,10")])
 def test_an_empty_cell(row: int, line: str) -> None:
     lines = [*CORRECT[:row], line, *CORRECT[row + 1 :]]

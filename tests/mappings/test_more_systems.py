@@ -104,6 +104,7 @@ def test_etcd_excerpts_of_the_same_hour_are_one_cluster(tmp_path: Path) -> None:
     assert outcome(tmp_path, *logs) == {TWO_LEADERS}
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("quoted", ["`LINE`", "**LINE**", "> LINE   <--- here", "LINE // again"])
 def test_markup_and_remarks_around_a_line(quoted: str, tmp_path: Path) -> None:
     etcd = quoted.replace("LINE", "2024-03-04 TIME.000001 I | raft: TEXT")
@@ -163,6 +164,7 @@ def test_a_kraft_transition_shows_the_epoch_that_was_led(tmp_path: Path) -> None
     assert outcome(tmp_path, kraft(1, resigns(1)), kraft(2, resigns(2))) == {TWO_LEADERS}
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("messages", "code"),
     [
@@ -177,6 +179,7 @@ def test_logs_without_names_in_one_file(messages: tuple[str, ...], code: int, tm
     assert analyzed(tmp_path, lines(KLOG, *messages)).exit_code == code
 
 
+@pytest.mark.slow
 def test_sentinels_that_were_sorted_together_do_not_vote_twice(tmp_path: Path) -> None:
     said = ("+new-epoch 5", "+new-epoch 5", "+vote-for-leader aa 5", "+vote-for-leader bb 5")
     log = "".join(f"1:X 04 Mar 2024 10:00:01.00{at} # {text}\n" for at, text in enumerate(said))

@@ -99,7 +99,7 @@ def test_a_damaged_or_unknown_line_about_leadership_blocks_a_pass(name: str, lin
     assert analyzed(tmp_path, f"{first}{line}\n", *others).exit_code == 3
 
 
-@pytest.mark.sweep(quick=5)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", HEALTHY)
 def test_a_log_that_is_quoted_twice_is_one_server(name: str, tmp_path: Path) -> None:
     logs = real(name)
@@ -293,6 +293,7 @@ def leader(name: str) -> str:
     return f"no action. I am ({name}), the leader with the lock"
 
 
+@pytest.mark.slow
 def test_an_overlap_within_the_error_of_clocks_is_unknown(tmp_path: Path) -> None:
     old = lines(PATRONI, f"1 {leader('a')}") + lines(PATRONI.replace("000", "200"), f"9 {DEMOTED}")
     new = lines(PATRONI, "8 Lock owner: None; I am b", f"9 {PROMOTED}", f"19 {leader('b')}")

@@ -103,6 +103,7 @@ def test_shuffled_lines_are_sorted() -> None:
     assert check(mapping("s"), lines).exit_code == 0
 
 
+@pytest.mark.slow
 def test_times_with_and_without_a_zone() -> None:
     lines = [
         "a,put,x,1,2026-03-04T10:00:00+02:00,2026-03-04T10:00:01+02:00",
@@ -134,6 +135,7 @@ def test_a_column_whose_name_gives_another_unit() -> None:
     assert result.exit_code == 3 and 'unit = "ms"' in str(result)
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("times", "cells"), [
     ('end = { column = "start", unit = "ms" }\nduration = "end"', ["10,5.0ms", "15,5.4ms", "20,5.4ms"]),
     ('start = { column = "start", unit = "ms" }\nduration = "end"', ["10,5.4ms", "15,5.4ms", "20,5.4ms"]),

@@ -40,6 +40,7 @@ def test_correct_runs_conform_with_and_without_clocks(protocol: str, seed: int) 
     assert judge(SPECIFICATIONS[protocol], trace.select(trace.process != 1)).verdict != "violated"
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     ("protocol", "mutant", "seed", "words"),
     [

@@ -39,6 +39,7 @@ def install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     forget()
 
 
+@pytest.mark.slow
 def test_the_example_package(install, capsys) -> None:
     declared = (EXAMPLE / "pyproject.toml").read_text()
     groups = tomllib.loads(declared)["project"]["entry-points"]

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.platforms import needs_unix
 from tests.record.support import ROOT, events, processes_in, require, tracekit
 from tracekit.inputs.reading import read_trace
 from tracekit.record.systems.redis import RedisCluster
@@ -92,6 +93,7 @@ def test_a_signal_leaves_no_server(number: signal.Signals, scratch: Path) -> Non
         assert sum(event["kind"] == "ok" for event in events(read_trace("history.parquet"))) >= 10
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -129,6 +131,7 @@ def test_a_mistake_is_explained(
 
 
 @pytest.mark.parametrize("arguments", ["etcd --start 1", "postgres", "demo pysyncobj"])
+@needs_unix
 def test_starting_servers_needs_unix(
     arguments: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -59,6 +59,7 @@ def test_nothing_stays_on_a_pooled_connection(driver: str, postgres: PostgresClu
         assert state() == before
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("statement", ["CREATE TABLE", "DROP TABLE"])
 def test_ctrl_c_at_the_worst_moment_leaves_no_table(statement: str) -> None:
     """The signal comes just after the table was committed, or just before it is dropped."""

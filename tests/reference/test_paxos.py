@@ -167,6 +167,7 @@ def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
         assert definition(run) == set(), name
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(6))
 def test_a_correct_run_passes_what_it_claims(seed: int) -> None:
     trace = PROTOCOL.simulate(Simulation((5, 3, 1, 2)[seed % 4], seed, NETWORKS[seed % 3], operations=150), None)

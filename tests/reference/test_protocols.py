@@ -35,7 +35,7 @@ def test_a_correct_run_holds(name: str, network: str) -> None:
     assert any(" needs a " in told for told in result.broken_assumptions) == (network not in protocol.networks)
 
 
-@pytest.mark.sweep(quick=10)
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("name", NAMES)
 @pytest.mark.parametrize("operations", [0, 1])
 def test_a_tiny_run_holds(name: str, operations: int) -> None:
@@ -61,7 +61,7 @@ def test_claims_name_checks(name: str) -> None:
         assert select_checks(claim)
 
 
-@pytest.mark.sweep(quick=20)
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)
 def test_a_mutant_claims_what_the_correct_protocol_claims(name: str, mutant: str) -> None:
     protocol = protocols()[name]

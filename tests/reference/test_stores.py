@@ -438,6 +438,7 @@ def test_every_mutant_is_caught_by_the_check_that_it_names(store: str, mutant: s
     assert_blamed(trace, mutant, result)
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("store", "mutant"), [pair for pair in CAUGHT if pair[0] != "abd"])
 def test_which_mutants_make_states_of_the_same_updates_differ(store: str, mutant: str) -> None:
     rows = rows_of(run(store, CAUGHT[store, mutant], mutant))

@@ -17,6 +17,7 @@ from typing import Any
 
 import pytest
 
+from tests.platforms import needs_unix
 from tracekit import CheckFailed, TracekitError
 from tracekit.history.models import Refused
 from tracekit.testing import Recording, Rejected, assert_holds, assert_linearizable
@@ -135,6 +136,7 @@ def test_an_operation_lasts_until_its_future_or_awaitable_ends() -> None:
 
 
 @pytest.mark.filterwarnings("ignore:.*fork")
+@needs_unix
 def test_a_child_that_dies_has_been_recorded_and_logs_are_joined() -> None:
     with pytest.raises(CheckFailed, match="process-1 had already written 1") as failure, Recording() as recorder:
         store = recorder.wrap(Store())  # the child writes to its own copy

@@ -82,6 +82,7 @@ USES: list[tuple[type[Store], Callable[[Any, int], Any]]] = [
 ]
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(("kind", "use"), USES)
 @pytest.mark.parametrize("broken", [False, True])
 def test_responses_are_checked(kind: type[Store], use: Callable[[Any, int], Any], broken: bool) -> None:

@@ -21,6 +21,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import tracekit
+from tests.platforms import needs_unix
 from tests.trace.recorded import joined
 from tracekit.api.result import Result
 from tracekit.errors import TracekitError
@@ -510,6 +511,7 @@ class TestChildren:
         assert trace.complete
         assert judged(trace).exit_code == 0
 
+    @needs_unix
     def test_a_child_that_records_nothing_leaves_nothing_and_holds_nothing(self, tmp_path: Path) -> None:
         code = (
             "import os, sys, time\nfrom tracekit.trace.recorder import Recorder\n"

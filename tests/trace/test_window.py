@@ -30,7 +30,7 @@ def test_a_window_knows_the_voters_that_were_last_declared():
     assert [window.fields(row).get("raft.voters") for row in range(len(window))] == [["n1", "n2"], None]
 
 
-@pytest.mark.sweep(quick=5)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("protocol", protocols())
 def test_no_window_of_a_correct_run_is_violated(protocol):
     run = correct_run(protocol, 3, protocols()[protocol].default_nodes)

@@ -103,6 +103,7 @@ def test_a_line_about_a_failure_is_not_taken_for_the_write(tmp_path):
     assert any("dropped" in event.logged for event in found.events)
 
 
+@pytest.mark.slow
 def test_one_file_for_all_loggers(tmp_path):
     (log,) = write(tmp_path, LATE, merged=True)
     mapping = tmp_path / "api.toml"

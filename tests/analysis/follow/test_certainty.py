@@ -36,6 +36,7 @@ def test_a_pending_write_explains_a_read_until_it_fails():
         assert screen.rounds == printed_in
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("value", "verdict"), [(1, Verdict.HOLDS), (3, Verdict.VIOLATED)])
 def test_a_log_that_lags_may_have_the_write(value, verdict):
     ahead = call("c1", "write", 1, 100) + call("c1", "write", 2, 200) + call("c1", "read", 1, 400)

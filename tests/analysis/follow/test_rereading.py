@@ -70,6 +70,7 @@ def test_a_violation_is_printed_before_the_logs_end(name):
     assert {violation.anomaly for violation in screen.violations} <= {one.anomaly for one in whole.violations}
 
 
+@pytest.mark.slow
 def test_a_wrapped_history_beside_a_quiet_server():
     wrapped = b"".join(b"app-1  | " + line for line in rounds(1, 60, stale=[5]).splitlines(keepends=True))
     scripts = {"app.log": Script([wrapped[:-500], wrapped[-500:]]), "n1.log": Script([real("consul")[0].encode()])}

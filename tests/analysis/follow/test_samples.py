@@ -35,7 +35,6 @@ def test_samples_at_random_paces(horizon, is_split, share):
     assert total["equal"] >= share * (total["equal"] + total["unknown"]) and total["printed"]
 
 
-@pytest.mark.slow
 def test_a_log_that_lags_may_declare_a_process_byzantine(tmp_path):
     paths = write_logs(read_trace(path_of("pbft-too-many-byzantine")), tmp_path, split=True)
     logs = {str(path): path.read_bytes() for path in paths}

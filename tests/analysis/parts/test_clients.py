@@ -154,6 +154,7 @@ class TestWindows:
         trace = calls(start + read + busy("x", 1, 20) + read)
         assert whole(trace).verdict is Verdict.VIOLATED and Verdict.HOLDS not in self.verdicts(trace)
 
+    @pytest.mark.slow
     def test_a_write_that_fails_long_after_it_was_read_does_not_hold(self):
         trace = calls("c1 invoke write x 99;" + operations("c2 read x 99") + busy("x", 1, 20) + "c1 fail write x 99")
         assert whole(trace).verdict is Verdict.VIOLATED and Verdict.HOLDS not in self.verdicts(trace)
@@ -168,6 +169,7 @@ class TestWindows:
         trace = calls(text, {"bounds": {"skew_ns": 3}})
         assert {in_parts(trace, rows, 0, check=(LINEARIZABLE,)).verdict for rows in (11, 22)} == {Verdict.HOLDS}
 
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("how", [{"values": None, "cas": 0}, {"values": 4, "cas": 0.3}])
     def test_little_is_kept_of_a_long_history(self, how, monkeypatch):
         trace = history(1, 3000, keys=2, clients=3, wrong=0, initial=None, unknown=0, silent=0, skew=0, **how)

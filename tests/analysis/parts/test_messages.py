@@ -120,6 +120,7 @@ def test_a_vector_clock_shows_that_a_send_may_be_unrecorded():
 # Logical clocks
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("check", ["clock.lamport", "clock.vector"])
 def test_a_wrong_clock_on_a_late_receive(check, monkeypatch):
     lines = stamped(["a internal", "a internal", message(1)[0], "b internal", *chatter(10), message(1)[1]])
@@ -246,6 +247,7 @@ def test_events_about_snapshots_that_are_over(more, expected):
     assert verdicts(written([*SNAPSHOTS, *more]), "snapshot.chandy-lamport", 4) == expected
 
 
+@pytest.mark.slow
 def test_finished_snapshots_are_forgotten():
     lines = [*INIT, *(line for id in range(1, 60) for line in (*snapshot(id), *message(id)))]
     result = in_parts(written(lines), 20, 0, check=("snapshot.*",))

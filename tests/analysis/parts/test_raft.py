@@ -149,6 +149,7 @@ class TestWhatWasForgotten:
         run.message("n2", "n3", "request_vote_response", {"message_term": 3, "message_reject": False})
         assert verdicts(run.pairs()["one-vote-per-term"]) == (VIOLATED, UNKNOWN)
 
+    @pytest.mark.slow
     def test_two_votes_precede_the_log_of_their_voter(self):
         run, vote = Cluster(), {"message_term": 2, "message_reject": False}
         for number, candidate in enumerate(("n1", "n2")):
@@ -159,6 +160,7 @@ class TestWhatWasForgotten:
         assert verdicts(pair) == (VIOLATED, VIOLATED)
         assert pair.whole.violations[0].summary.startswith("n4 voted for n1 and n2 in term 2.")
 
+    @pytest.mark.slow
     def test_after_a_conflict_the_ends_of_logs_prove_nothing(self):
         run = Cluster().replicate(20, "n2", "n3")
         run("n3", "state", log=[(1, "other")], start=21)
@@ -173,6 +175,7 @@ class TestWhatWasForgotten:
         run("n3", "state", term=1, vote="n2")
         assert verdicts(run.pairs()["one-vote-per-term"]) == (VIOLATED, VIOLATED)
 
+    @pytest.mark.slow
     def test_a_forgotten_committed_entry_is_overwritten(self):
         run = Cluster().replicate(40, "n2", "n3")
         run.message("n1", "n3", "append_entries", log=[(1, "other"), *run.log[2:]], start=2)
@@ -186,6 +189,7 @@ class TestWhatWasForgotten:
         run("n3", "commit", commit=4)
         assert verdicts(run.pairs()["leader-completeness"]) == (VIOLATED, UNKNOWN)
 
+    @pytest.mark.slow
     def test_a_dead_server_comes_back_and_installs_a_snapshot(self):
         run = Cluster().replicate(3, "n2", "n3")
         run("n3", "crash")

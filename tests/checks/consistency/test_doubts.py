@@ -58,6 +58,7 @@ def test_one_damaged_line_neither_hides_a_stale_read_nor_makes_one(
             assert judged(tmp_path, damaged).verdict in wanted, (last_read, lost)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("values", "last_read", "verdict"), [(99, 6, "violated"), (99, 77, "unknown"), (3, 1, "unknown")]
 )
@@ -86,6 +87,7 @@ def test_an_unwritten_value_is_excused_only_by_a_log_that_ends_early(tmp_path: P
     assert found.verdict is Verdict.UNKNOWN and "the log of a lacks the send of the message" in found.reasons[0]
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("order", [None, "time_ns", "index"])
 @pytest.mark.parametrize(
     "calls",

@@ -63,6 +63,7 @@ def test_a_model_says_why_it_does_not_apply(calls: list[Any], asked: str, says: 
     assert found.verdict is Verdict.UNKNOWN and says in found.reasons[0]
 
 
+@pytest.mark.slow
 def test_no_other_results_could_have_broken_a_vacuous_guarantee() -> None:
     rng, seen = random.Random(2), 0
     for _ in range(60):

@@ -73,6 +73,7 @@ def test_responses_of_updates(calls: list[Call], model: str | None, verdict: str
     assert judged(calls, model).verdict == verdict
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", [None, "redis"])
 @pytest.mark.parametrize(("yes", "no"), [(True, False), (1, 0)])
 def test_exactly_one_racing_setnx_wins(model: str | None, yes: Any, no: Any) -> None:

@@ -78,6 +78,7 @@ def test_the_patterns_for_canonical_lists_agree_with_the_parser() -> None:
     assert [*map(column.at, range(len(texts)))] == [*map(canonical._rewrite, texts)]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("work", [0, 10**9])
 @pytest.mark.parametrize(
     ("template", "pattern"), [("r({},{}, {},{})", plume.STEP), ("w {}\t{}", f"{awdit.STEP}|-+|=+")]

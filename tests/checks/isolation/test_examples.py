@@ -172,6 +172,7 @@ def test_a_recorder_takes_the_steps_as_the_value(tmp_path: Path) -> None:
     assert judged(tmp_path / "c.jsonl", "read-atomic").violations[0].anomaly == "fractured-read"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("lists", [False, True])
 @pytest.mark.parametrize("timed", [False, True])
 def test_a_store_with_snapshots(tmp_path: Path, lists: bool, timed: bool) -> None:

@@ -285,6 +285,7 @@ def test_any_events(seed: int) -> None:
             result.to_json()
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("name", ["paxos.value", "paxos.ballot", "paxos.promised", "paxos.instance", "paxos.acceptors"])
 @pytest.mark.parametrize("value", [1.5, True, "text", 7, ["x"], [1, 2]])
 def test_columns_of_other_types(name: str, value: Any) -> None:

@@ -34,7 +34,7 @@ def damaged(trace: Trace, keep_fields: bool) -> Iterator[Trace]:
         yield replace(trace.select(kept), complete=False)
 
 
-@pytest.mark.sweep(quick=10)
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("name", WITH_EXAMPLE)
 def test_reasons_and_assumptions_have_codes(name: str) -> None:
     check = checks()[name]

@@ -54,6 +54,7 @@ def without_columns(trace: Trace, *names: str) -> Trace:
     return replace(trace, columns={name: column for name, column in trace.columns.items() if name not in names})
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", [0, 1, 13])
 def test_what_a_search_found(seed: int) -> None:
     """Nobody records the computation, and states of channels list its messages; markers without ids are taken for one

@@ -49,6 +49,7 @@ def test_a_correct_watch_may_start_late_and_responses_may_be_lost(seed: int) -> 
     assert not anomalies(writes + watch(events[seed % 5 :]))
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("left_out", [
     r"w\d ok.*", r"w[35] .*", r"w\d invoke.*", r" history.revision=\d", r" watch.previous_\S+", r" watch.value=\S+",
@@ -59,6 +60,7 @@ def test_a_correct_watch_with_parts_left_out(seed: int, left_out: str) -> None:
     assert not anomalies(re.sub(left_out, "", writes + watch(events)), whole=False)
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize(("field", "wrong", "anomaly"), [
     ("value", 7, "watch-event-wrong"), ("type", "delete", "watch-event-wrong"), ("key", "z", "watch-event-invented"),

@@ -60,6 +60,7 @@ def test_the_functions_are_reachability() -> None:
     assert set(found) == {(True, True, False, False), (False, False, True, True), (False,) * 4}
 
 
+@pytest.mark.slow
 def test_what_is_not_known_is_null() -> None:
     query = "select precedes('h:1:0', 'b:1'), precedes('b:0', null), concurrent('b:0', 'nemesis:0')"
     assert rows(RUN, query) == [(True, None, None)]

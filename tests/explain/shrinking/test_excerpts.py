@@ -60,6 +60,7 @@ def test_an_excerpt_never_passes_and_shows_no_other_violation() -> None:
     assert {c.check for c in result.checks if c.verdict is not Verdict.UNKNOWN} == {"raft.commit-current-term"}
 
 
+@pytest.mark.slow
 def test_the_skew_travels() -> None:
     assert tracekit.shrink(STALE).violation.culprit == "b:1"
     result = tracekit.analyze(tracekit.shrink(STALE, skew="10ms").trace)
@@ -193,6 +194,7 @@ def test_a_damaged_mark_is_an_error(mark: Any) -> None:
         tracekit.analyze(replace(trace, run=replace(trace.run, other={EXCERPT: mark})))
 
 
+@pytest.mark.slow
 def test_the_command(stale: str, capsys: pytest.CaptureFixture[str]) -> None:
     Path("tracekit.toml").write_text('skew = "10ms"\n')
     code, text = run(capsys, "shrink", stale, "-o", "small.jsonl")

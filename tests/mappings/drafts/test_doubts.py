@@ -81,6 +81,7 @@ def test_a_clock_without_a_unit_may_have_that_of_the_durations(tmp_path: Path) -
     assert tracekit.analyze(tmp_path / "calls.csv", format="infer").verdict != "holds"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("clocks", [['{"A": 1}', '{"B": 1, "C": 0}'], ["[1, 0, 0]", "[0, 1, 0]"], ["1|0", "0|1"]])
 def test_other_clocks_carry_no_pass_for_vectors_that_the_draft_leaves_out(clocks: list[str], tmp_path: Path) -> None:
     send, receive = ('"{}"'.format(clock.replace('"', '""')) for clock in clocks)  # B forgets to merge

@@ -32,6 +32,7 @@ def test_each_choice_is_a_guess_until_the_draft_is_confirmed() -> None:
     assert "drafted" not in run("analyze log --from log.toml")
 
 
+@pytest.mark.slow
 def test_lines_that_were_not_understood_are_not_ignored() -> None:
     lines = ["store 1.4 starting", row(ts=iso(1), msg="started", port=80), *CALLS]
     output = run(f"analyze {drafted('log', lines)}")
@@ -48,7 +49,7 @@ def test_a_log_of_chatter_alone_does_not_stop_a_run() -> None:
     assert "s1.log as drafted: 1 line" in infer(CALLS, other, options="--join")
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "printed",
     ["got VoteResponse { term: 3, vote_granted: true, to: 2 }", "peer PeerState(state=LEADER, term=3)",
@@ -86,13 +87,14 @@ def test_a_lease_without_a_unit_does_not_end_at_once() -> None:
     assert "exit 0" not in infer(lines)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("status", ["stored", ""])
 def test_an_unknown_status_hides_no_stale_read(status: str) -> None:
     calls = [f"{iso(10)},a,put,x,1,ok,2", f"{iso(20)},a,put,x,2,{status},2", f"{iso(30)},b,get,x,1,ok,2"]
     assert "exit 3" in infer(["ts,client,op,key,value,status,took_ms", *calls])
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("event", "code"), [("local event", 0), ("takes a snapshot", 3), ("is elected", 3), ("W(x)=1 R(x)=0", 3)]
 )
@@ -111,12 +113,14 @@ def test_logs_that_each_hold_a_whole_cluster_are_two_runs() -> None:
     assert "2 runs" in infer(ELECTION, swapped)
 
 
+@pytest.mark.slow
 def test_tables_with_the_same_clients_may_be_two_runs() -> None:
     tables = [["client,op,key,value,start,end", f"a,put,x,{v},{v},{v}", f"b,get,x,{v},6,7"] for v in (1, 3)]
     assert "--separate" in (output := infer(*tables)) and "exit 3" in output
     assert "exit 1" in infer(*tables, options="--join")
 
 
+@pytest.mark.slow
 def test_logs_that_look_like_one_run_do_not_pass_apart() -> None:
     logs = [
         [f"2026-03-01 {hour}:{minute}:00 became {role} at term {term}" for minute, role, term in own]
@@ -130,6 +134,7 @@ def test_a_stack_is_not_read_as_a_queue() -> None:
     assert "exit 3" in run(f"analyze {drafted('log', ['push 1', 'push 2', 'pop 2', 'pop 1'])}")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("put", "get"), [("stash", "peek_at"), ("SET", "peek_at"), ("stash", "GET")])
 def test_unknown_calls_lead_to_a_line_of_values(put: str, get: str) -> None:
     calls = [f"a,{put},x,1,1,2", f"a,{put},x,2,3,4", f"b,{get},x,1,5,6"]

@@ -397,6 +397,7 @@ def test_commands_without_answers_decide_nothing(tmp_path: Path) -> None:
     assert [result.verdict for result in analyze(Execution(trace)).required] == ["unknown"]
 
 
+@pytest.mark.slow
 def test_logs_of_one_run_share_a_mapping(tmp_path: Path) -> None:
     logs = {"a": '"msg": "sent heartbeat", "to": "b"', "b": '"msg": "received heartbeat", "from": "a"'}
     for name, said in logs.items():

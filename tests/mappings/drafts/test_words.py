@@ -73,7 +73,7 @@ def shows(probe, word):
     return (wanted.lstrip("!").replace("~", word) in effect(how, text.replace("~", word))) != wanted.startswith("!")
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", [name for name in LISTS if not name.startswith("subjects.")])
 def test_each_word_has_its_effect(name):
     probes = [probe for probe in PROBES[name] if not shows(probe, probe[3] or MEANINGLESS)]

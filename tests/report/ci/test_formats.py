@@ -51,6 +51,7 @@ def mixed() -> str:
     return "runs --baseline known.json"
 
 
+@pytest.mark.slow
 def test_junit(mixed: str) -> None:
     done = analyze(f"{mixed} --format junit")
     root = read_junit(done.out)

@@ -55,6 +55,7 @@ def pairs(n: int, *, wrong: bool) -> list[Op]:
     return ops
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("wrong", [False, True])
 def test_many_stacks_at_once_are_one_graph(wrong: bool) -> None:
     found = judged(pairs(300, wrong=wrong), "stack")
