@@ -25,11 +25,14 @@ import sys
 import tempfile
 from collections.abc import Iterator
 from difflib import SequenceMatcher
+from itertools import zip_longest
 from pathlib import Path
 from typing import NamedTuple
 
 ROOT = Path(__file__).parents[1]
 BLOCK = re.compile(r'^```(\w*)(?: title="(.*)")?\n((?:.*\n)*?)```$', re.MULTILINE)
+PYTHON = ("python", "pycon")
+RUNNABLE = ("sh", "console", *PYTHON)
 
 
 class Command(NamedTuple):
@@ -77,7 +80,8 @@ def follow(page: str, folder: Path) -> Iterator[tuple[Command, str]]:
     shutil.copytree(ROOT / "docs/examples", folder / "docs/examples")
     (folder / "sample_traces").symlink_to(ROOT / "sample_traces")
     program = session = ""
-    for kind, title, body in BLOCK.findall(page):
+    runnable = [(kind, title, body) for kind, title, body in BLOCK.findall(page) if title or kind in RUNNABLE]
+    for (kind, title, body), following in zip_longest(runnable, runnable[1:], fillvalue=()):
         steps = []
         if title:
             (folder / title).parent.mkdir(parents=True, exist_ok=True)
@@ -90,6 +94,8 @@ def follow(page: str, folder: Path) -> Iterator[tuple[Command, str]]:
             steps = [Command("python -m doctest -o ELLIPSIS -o NORMALIZE_WHITESPACE .session", "")]
         else:
             steps = _commands(kind, body)
+        if kind in PYTHON and following[:2] == (kind, ""):
+            continue  # The next block's run includes this one.
         for command in steps:
             done = shell(command.line, folder)
             assert command.accepts(done.returncode), (
