@@ -80,6 +80,7 @@ def test_histories_in_every_form_against_the_definition() -> None:
     assert len(seen) == 2
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     ("calls", "expected"),
     [
@@ -100,6 +101,7 @@ def test_values_and_outcomes(calls: list[tuple[Any, ...]], expected: str) -> Non
     assert verdict(history) == verdict(pd.DataFrame(history, columns=Operation._fields)) == expected
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("sample", ["vector-missing-merge", "history-two-cas", "raft-configurations-apart"])
 def test_a_trace_as_a_table_has_the_same_findings(sample: str) -> None:
     trace = tracekit.read_trace(sample)

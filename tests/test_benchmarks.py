@@ -34,7 +34,7 @@ def test_every_line_has_the_verdict_that_the_table_expects(line, tmp_path, monke
     assert ended.value.code == line.exit_code
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("format", ["edn", "jsonl", "csv", "pairs", "sentences", "nested"])
 def test_every_format_holds_the_same_violation(format, tmp_path):
     path = small(f"register-1000-broken.{format}", tmp_path, 30_000)
@@ -50,6 +50,7 @@ def test_a_log_with_pairs_needs_no_mapping(name, exit_code, tmp_path):
     assert analyze(read_trace(small(name, tmp_path, 30_000 if exit_code else 200), "infer")).exit_code == exit_code
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("name", "asked"), [
     ("queue.fastlin", {"check": "consistency.linearizable"}), ("stack.fastlin", {"check": "consistency.linearizable"}),
     ("snapshot-10k.bincode", {"expect": "strong-session-snapshot"}),

@@ -19,6 +19,7 @@ CASES = [
 ]
 
 
+@pytest.mark.sweep(quick=50)
 @pytest.mark.timeout(60)
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
 def test_a_case(case: dict[str, Any], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:

@@ -219,6 +219,7 @@ class TestLines:
         save({"log": zstd(start) + padding + repeated(zstd, MAX_LINE + 1)})
         assert_refused(capped("analyze log"), "TK117", "too long", "log, line 7", f"{MAX_LINE:,} bytes")
 
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("arguments", ["run.jsonl", "run.log --from calls.toml"])
     def test_the_limit_itself_is_read(self, arguments: str, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(text, "MAX_LINE", 3 * MB)

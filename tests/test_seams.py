@@ -31,6 +31,7 @@ def test_a_folder_or_glob_holds_the_logs_of_one_run(tmp_path: Path) -> None:
         tracekit.analyze(tmp_path / "*.edn")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", ["consistency.linearizable", "isolation.serializable", "session.monotonic-reads"])
 def test_correct_clocks_do_not_pass_for_an_expected_model(model: str, tmp_path: Path) -> None:
     expect = model.partition(".")[2]

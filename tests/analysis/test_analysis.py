@@ -170,18 +170,22 @@ def test_events_that_share_a_place_are_told() -> None:
 
 @pytest.mark.parametrize("name", list(checks()))
 class TestPages:
+    @pytest.mark.sweep(quick=20)
     def test_every_check_has_a_complete_page(self, name: str) -> None:
         page = checks()[name].page
         assert tuple(page) == HEADINGS
         assert all(len(text) > (8 if heading in ("Cost", "Reference") else 30) for heading, text in page.items())
 
+    @pytest.mark.sweep(quick=20)
     def test_the_summary_is_one_line(self, name: str) -> None:
         assert 20 < len(checks()[name].summary) <= 120
 
+    @pytest.mark.sweep(quick=20)
     def test_the_reference_is_short_enough_for_a_line(self, name: str) -> None:
         assert 4 < len(checks()[name].reference) < 200
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("rows", [[], CLOCKED, BROKEN], ids=["nothing", "healthy", "broken"])
 def test_the_json_is_the_contract(rows: list[dict[str, Any]]) -> None:
     out = json.loads(json.dumps(analyze(built(rows)).to_json()))

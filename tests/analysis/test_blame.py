@@ -83,6 +83,7 @@ class TestOrder:
         assert {check for check, cause in parts if cause} <= {check for check, cause in whole if cause}
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     ("name", "text"),
     [
@@ -101,6 +102,7 @@ def test_the_culprit_is_the_event_that_was_wrong(name: str, text: str) -> None:
     assert first(analyze(sample(name))).events[-1].text.startswith(text)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("name", "sentence"),
     [

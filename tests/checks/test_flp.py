@@ -84,6 +84,7 @@ def decisions(rounds: int, nodes: int = 3, network: str = "async", **settings: s
     return facts
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("nodes", [3, 5, 7])
 def test_the_adversary_prevents_a_decision_for_as_long_as_asked(nodes: int) -> None:
     facts = decisions(60, nodes, coin="coordinator", scheduler="undecided")

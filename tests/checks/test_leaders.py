@@ -120,6 +120,7 @@ def test_an_ordinary_lock_has_no_leader() -> None:
     assert NAME not in analyze(recording("c1 lock.grant lock.name=orders"))
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("sample", ["raft-vote-without-log-check", "raft-two-leaders", "multi-paxos-ignore-reports"])
 def test_a_run_in_parts_has_the_same_leaders(sample: str) -> None:
     trace = read_parquet(ROOT / "sample_traces" / f"{sample}.parquet")

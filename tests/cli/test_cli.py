@@ -256,7 +256,7 @@ class TestListsAndPages:
             assert done.stdout.startswith(name)
             assert done.stdout.splitlines()[-1].startswith("next: tracekit")
 
-    @pytest.mark.sweep(quick=1)
+    @pytest.mark.slow
     @pytest.mark.parametrize("what", ["checks", "formats", "protocols", "models"])
     def test_whatever_is_listed_is_explained(self, tracekit: Run, what: str) -> None:
         for entry in json.loads(tracekit("list", what, "--format", "json").stdout):

@@ -61,6 +61,7 @@ def test_two_runs_of_the_same_processes_are_not_joined(tracekit: Run, tmp_path: 
     assert tracekit("analyze", "monday.jsonl", "tuesday.jsonl", *ELECTIONS).returncode == 0
 
 
+@pytest.mark.slow
 def test_logs_of_one_name_are_told_apart_by_their_folders(tracekit: Run, tmp_path: Path) -> None:
     for name in ("a", "b"):
         log(tmp_path / name / "node.jsonl", leader(name, index=0))

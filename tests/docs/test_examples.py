@@ -40,6 +40,7 @@ def test_the_other_pages_have_their_own_test(name):
     assert name in PAGES and name in (ROOT / OWN_TEST[name]).read_text("utf-8")
 
 
+@pytest.mark.sweep(quick=20)
 @pytest.mark.parametrize("name", PAGES)
 def test_no_command_escapes_the_tests(name):
     command = r"(?:\$ )?(?:tracekit|python3?|pytest|pip) "

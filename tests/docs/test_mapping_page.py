@@ -19,6 +19,7 @@ TEXT = PAGE + (ROOT / "tests/inputs/worked_examples.md").read_text("utf-8")
 EXAMPLES = re.findall(r"```(?:json|text|csv)\n([^`]*)```\n(?:```toml\n([^`]*)```\n)?```events\n([^`]*)```", TEXT)
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(("log", "mapping", "events"), EXAMPLES, ids=range(len(EXAMPLES)))
 def test_an_example_makes_its_events(tmp_path: Path, log: str, mapping: str, events: str) -> None:
     (tmp_path / "some.log").write_text(log)

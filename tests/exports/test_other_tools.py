@@ -82,6 +82,7 @@ def test_text_never_becomes_syntax(tmp_path: Path) -> None:
     assert written(trace, "mermaid", tmp_path).endswith(": a:0 #34;]#59;x-#62;y#92;n#60;b#62;#37;#37;#92;\n")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("sample", ["history-two-cas", "history-lost-element", "raft-lost-entry", "abd-split"])
 def test_a_jepsen_history_has_the_same_verdict(tmp_path: Path, sample: str) -> None:
     trace = read_trace(sample)
@@ -112,6 +113,7 @@ def test_steps_have_the_names_that_elle_knows(tmp_path: Path, field: str) -> Non
     assert values == ['[[:r "x" nil] [:w "x" 1] [:r "y" nil] [:w "y" 2]]'] * 2, "an unknown outcome keeps its writes"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("sample", ["txn-store-healthy", "txn-store-lost-update", "txn-store-phantom"])
 def test_transactions_keep_their_verdict(tmp_path: Path, sample: str) -> None:
     trace = read_trace(sample)
@@ -122,6 +124,7 @@ def test_transactions_keep_their_verdict(tmp_path: Path, sample: str) -> None:
     assert before.verdict is after.verdict
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("text", "width"), [("x", 90), ("<>", 36), ("𝒙;", 60)])
 def test_a_diagram_is_shortened_until_mermaid_accepts_it(tmp_path: Path, text: str, width: int) -> None:
     trace = trace_of([{"process": "a", "kind": "internal", "name": text * 99}] * 220)

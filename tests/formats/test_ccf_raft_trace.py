@@ -209,6 +209,7 @@ def test_fuzzed(tmp_path_factory: pytest.TempPathFactory, data: bytes) -> None:
     survives(FORMAT, tmp_path_factory.getbasetemp(), data)
 
 
+@pytest.mark.sweep(quick=1)
 @schemas
 def test_a_file_for_each_node_gives_the_same_verdicts(tmp_path: Path, tag: str) -> None:
     cluster, paths = failover(tag), [tmp_path / f"node{node}" for node in range(3)]

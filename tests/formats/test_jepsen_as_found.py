@@ -86,6 +86,7 @@ def test_independent_keys_start_empty_if_the_test_is_whole(first: int, code: int
     assert judge(tmp_path / "h.edn", maps(calls)).exit_code == code
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("printed", [
     '#object[java.net.Socket 0x1f2e "Socket[unconnected]"]', '#:db{:code 7, :_/why "x"}', '#"a\\d+\\""', "#'my.ns/f",
     '#error {\n :cause "no"\n :via\n [{:type java.io.IOException\n   :at [a.B$c_fn__1 <init> "B.java" -2]}]}',
@@ -189,6 +190,7 @@ def numbered(text: str, first: int) -> str:
     return "".join(f"{{:index {index}, {line[1:]}\n" for index, line in enumerate(text.splitlines(), first))
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("text", "code"), [
     (numbered(maps("0 read [0 nil]; 0 read [1 nil] > [1 3]; 0 write [0 3]"), 0), 1),
     (numbered(maps("0 read [0 nil]; 0 read [1 nil] > [1 3]; 0 write [0 3]"), 500), 3),

@@ -94,6 +94,7 @@ def test_maps_become_events(tmp_path: Path) -> None:
     assert trace.source(4) == "history.edn:5" and trace.inferred == ()
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("other", [
     b"[" + LINES.replace(b"\n", b" ") + b"]", b"(" + LINES + b")", b"; a comment\n" + LINES.replace(b", ", b" "),
     LINES.replace(b"{:type", b"#jepsen.history.Op{:type"), LINES.replace(b", :value", b",\n   :value"), JSON,

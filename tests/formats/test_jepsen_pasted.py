@@ -70,6 +70,7 @@ def test_the_results_of_knossos_are_not_a_history(tmp_path: Path) -> None:
     assert judge(tmp_path / "paste", f"{results}\nThe history:\n{maps('0 write 1; 3 read nil > 1')}").exit_code == 0
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("form", [maps, lines])
 def test_an_ellipsis_between_operations_may_hide_others(form: Callable[[str], str], tmp_path: Path) -> None:
     writes, read = form("0 write 1; 0 write 1; 0 write 2"), form("1 read nil > 1")
@@ -136,6 +137,7 @@ def test_a_read_without_a_response_is_not_final(tmp_path: Path) -> None:
 STALE = "0 write 1; 0 write 2; 1 read nil > 1"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("text", [
     lines(STALE).rstrip() + "   <-- stale\n",
     "".join(f"{number}:{line}" for number, line in enumerate(lines(STALE).splitlines(True), 120)),

@@ -28,6 +28,7 @@ def read_and_analyze(path: Path, mapping: Path | None = None) -> None:
         str(tracekit.analyze(tracekit.read_trace(path, mapping and str(mapping))))
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("entry", ["version", "run", "processes", "columns", "set_aside", "complete"])
 def test_in_the_header_of_json_lines(tmp_path: Path, entry: str, depth: int) -> None:
     (tmp_path / "run.jsonl").write_text(f'{{"tracekit.{entry}":{{"notes":{nested(depth)}}}}}\n{EVENT}')
@@ -60,6 +61,7 @@ def test_in_the_header_of_csv(tmp_path: Path, depth: int) -> None:
     read_and_analyze(tmp_path / "run.csv")
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("table", ["run", "event"])
 def test_in_a_mapping(tmp_path: Path, table: str, depth: int) -> None:
     (tmp_path / "run.log").write_text(EVENT)

@@ -98,6 +98,7 @@ def mutations(seed: int, write: Callable[[Random], str], alphabet: str) -> Itera
         yield random.choice([text, text[:at] + random.choice(["", *alphabet]) + text[at + random.randrange(2) :]])
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("work", [-1, 0], ids=["interpreted", "compiled"])
 def test_the_kernel_accepts_only_json_and_writes_it_as_the_encoder_does(work: int) -> None:
     texts = [text.encode() for text in mutations(1, odd_texts.any_json, '[]{},:"\\ 0-.eu\t')]

@@ -145,6 +145,7 @@ def test_damaged_files_are_survived(name: str, tmp_path: Path, data: st.DataObje
     survives(formats()[name], tmp_path, data.draw(damaged(sample)))
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("name", NAMES)
 def test_a_write_skew_in_each_format(name: str, tmp_path: Path) -> None:
     if name in ("cobra", "dbcop-bincode"):
@@ -156,6 +157,7 @@ def test_a_write_skew_in_each_format(name: str, tmp_path: Path) -> None:
     assert analyze(trace, expect="strong-session-snapshot").exit_code == 0
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("data", "verdict"), [
     (b"w(5,0,0,0)\nw(6,0,0,0)\nr(5,0,1,1)\nw(6,1,1,1)\nr(6,0,2,2)\nw(5,1,2,2)\n", "violated"),
     (b"w(5,0,0,0)\nr(5,0,1,1)\nr(6,0,1,1)\nw(6,1,1,1)\n", "holds"),

@@ -91,6 +91,7 @@ def test_the_header_may_be_absent_empty_or_given(tmp_path: Path, header: str) ->
     assert events(read(tmp_path, (header + LOG).replace("\n", "\r\n"))) == WANT
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("line", [
     "{host} {clock} {event}", "{event} {host} {clock}", "{host} {event} {clock}", "{clock} {host} {event}",
     "[{host}] {clock} {event}", "{host}: {event} {clock}", "2024-05-01 10:00:00 INFO {host} {clock} {event}",

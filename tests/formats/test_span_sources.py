@@ -44,6 +44,7 @@ def contents(trace: Trace) -> list[Any]:
     return [events(trace), *(trace.fields(row) | {"source": 0, "line": 0} for row in range(len(trace)))]
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("piece", [0, otlp_protobuf.PIECE])
 @pytest.mark.parametrize("data", [REQUEST, FRAMED * 2, gzip.compress(REQUEST * 2)], ids=["plain", "framed", "gzip"])
 def test_protobuf_says_the_same_as_json(
@@ -75,6 +76,7 @@ def test_values_of_wrong_types(tmp_path: Path, name: str) -> None:
         survives(format, tmp_path, json.dumps(document).encode())
 
 
+@pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize("junk", ["[", '{"a":', '"\\', "00-", 'msg="', "9"])
 @pytest.mark.parametrize("name", ["otlp-json", "jaeger-json", "zipkin-v2", "perfetto", "traceparent"])
 def test_long_and_deeply_nested_lines(tmp_path: Path, name: str, junk: str) -> None:
@@ -147,6 +149,7 @@ def access(id: int, name: str, value: int, service: str = "a") -> dict[str, Any]
     return span(id, "client", 2 * id, 2 * id + 1, service=service, trace=id, **said)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("read", "code"), [(2, 0), (1, 1)])
 def test_a_history_in_several_files(tmp_path: Path, read: int, code: int) -> None:
     parts = [access(1, "SET", 1), access(3, "GET", read)], [access(2, "SET", 2, "b")], [span(4, "server", 1, 9)]

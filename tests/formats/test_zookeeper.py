@@ -106,6 +106,7 @@ def test_files_removed(copy: Path, removed: str, exit_code: int) -> None:
     assert outcome(copy)[0] == exit_code
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("data", "exit_code"),
     [(TXNLOG + TXNLOG[16:50] + bytes(99), 0), (TXNLOG.replace(b"/a", b"/z", 1), 3), (TXNLOG[:200] + TXNLOG[203:], 3)],

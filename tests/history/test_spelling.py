@@ -16,6 +16,7 @@ def edn(f, who, value, _):
     return "".join(f"{{:process {ord(who)} :type :{kind} :f :{f} :value {value}}}\n" for kind in ("invoke", "ok"))
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("calls", "verdict"), [(CALLS, "violated"), (CALLS[:2] + CALLS[3:], "holds")])
 def test_in_each_way_to_give_a_history(tmp_path, calls, verdict):
     (tmp_path / "h.csv").write_text(

@@ -27,6 +27,7 @@ PACKERS = {
 }  # fmt: skip
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", PACKERS)
 def test_a_lost_end_is_an_error_and_not_a_pass(name: str) -> None:
     writes, read = STALE[: STALE.index(b'{"process": "b"')], STALE[STALE.index(b'{"process": "b"') :]
@@ -106,6 +107,7 @@ def test_parquet_in_containers() -> None:
     assert [run(f"analyze {name}", data)[0] for name in ("run.gz", "run.zip", "-")] == [1, 1, 1]
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(("name", "contents", "words"), [
     ("run.xlsx", zipped({"[Content_Types].xml": b"<Types/>", "xl/workbook.xml": b""}), "save the sheet as CSV"),
     ("run.xlsx", zipped({"customXml/item1.xml": b"", "xl/workbook.xml": b""}), "save the sheet as CSV"),

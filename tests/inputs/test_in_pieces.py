@@ -165,6 +165,7 @@ def test_strings_after_integers_are_spelled_as_in_the_whole_log() -> None:
     assert_same_however_cut(path)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("name", "lines", "reading"),
     [

@@ -90,6 +90,7 @@ def test_the_command_line_and_python_give_the_same_json(source, keywords, option
     assert result.verdict == verdict
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("arguments", "skipped"),
     [("stray", "stray/notes.txt"), ("nodes --from node.toml", "nodes/n3.log")],

@@ -76,6 +76,7 @@ def test_a_table_that_is_no_log() -> None:
     assert code == 2 and "columns fruit, price" in output and "explain mapping" in output
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("column", ["process", "kind", "f"])
 def test_a_partitioned_trace_is_one_run(column: str) -> None:
     for stale in (False, True):

@@ -181,6 +181,7 @@ def test_the_self_test_notices_wrong_code(monkeypatch: pytest.MonkeyPatch) -> No
 unix_only = pytest.mark.skipif(os.name != "posix", reason="it needs the modes of Unix")
 
 
+@pytest.mark.sweep(quick=2)
 @unix_only
 @pytest.mark.parametrize("mode", [0o777, 0o770])
 @pytest.mark.parametrize("level", [0, 1, 2])

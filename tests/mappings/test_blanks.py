@@ -72,6 +72,7 @@ def test_a_result_that_a_pattern_does_not_capture(cell: str, expected: int) -> N
     assert check(mapping("ms", calls=calls), [*CORRECT[:3], f"b,get,x,{cell},9,10"]).exit_code == expected
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("result", "expected"), [("-> 2", 0), ("-> (nil)", 1), ("-> 'two'", 3), ("", 3)])
 def test_a_result_that_a_line_of_text_does_not_capture(result: str, expected: int) -> None:
     pattern = r"pattern = '^(?<start>\d+) (?<end>\d+) (?<client>\w) (?<op>\w+) (?<key>\w)(?: (?:-> )?(?<value>\d+))?'"
@@ -88,6 +89,7 @@ def test_a_json_write_of_null_or_of_nothing(last: dict[str, None], expected: int
     assert check(mapping("ms").replace("[csv]", ""), lines, header="").exit_code == expected
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("outcome", "word", "expected"), [
     ('outcome = "how"', "ok", 1), ('outcome = "how"', "timeout", 0), ('outcome = "how"', "stored", 3),
     ('outcome = "how"', "", 3), ('outcome = { column = "how", values = { ok = "ok" } }', "gone", 3),
@@ -106,6 +108,7 @@ def test_calls_and_responses_without_their_values(value: str, expected: int) -> 
     assert check(text, lines, header="who,type,f,value").exit_code == expected
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("right", "wrong"), [
     ('answer = "value"', 'answer = { column = "result", optional = true }'),
     ('answer = "value"', 'answer = { column = "value", when = { op = "read" } }'),

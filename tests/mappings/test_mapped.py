@@ -80,6 +80,7 @@ BASE = '[event]\nprocess = "node"\nkind = "what"\n'
 ROW = '{"node":"a","what":"send","n":{"x":[{"t":1,"u":[7]},{"t":2}]},"ms":1.5,"to":"b","id":4}\n'
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(("source", "want"), [
     ('"n.x[0].t"', 1), ('"n.x[1].t"', 2), ('"n.x[#]"', 2), ('{ constant = 5 }', 5),
     ('{ column = ["none", "id"], optional = true }', 4), ('{ column = "id", values = { 4 = 9 } }', 9),
@@ -209,6 +210,7 @@ def test_a_column_without_kinds_is_explained(tmp_path: Path) -> None:
     ]
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(("mapping", "code", "words"), [
     ("[event\n", "TK204", "valid TOML"), ("", "TK204", "`process`"), ('[event]\nprocess = "node"\n', "TK204", "`kind`"),
     (BASE + "[evnt]\n", "TK204", "no key `evnt`"), (BASE + "peer = 3\n", "TK204", "`peer`"),

@@ -54,6 +54,7 @@ def test_clocks_that_turn(turn: str, at: float) -> None:
             assert check(text, [line for own in by_client for line in own]).exit_code == stale
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("turn", ["midnight", "New Year"])
 def test_the_order_of_lines_does_not_matter_if_they_have_none(turn: str) -> None:
     for stale in (False, True):
@@ -84,6 +85,7 @@ def test_any_other_step_back_is_a_question(unit: str, times: list[object]) -> No
     assert check(mapping(unit, "in_order = false"), lines).exit_code == 0
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("unit", "times"), [
     ("%d %H:%M:%S", ["31 23:59:50", "01 00:00:03"]), ("%H:%M", ["18:00", "09:00"]),
     ("iso", ["2026-03-01 12:59:50", "2026-03-01 01:00:03"]), ("iso", ["2026-10-25 02:50:00", "2026-10-25 02:25:00"]),

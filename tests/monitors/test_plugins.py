@@ -55,6 +55,7 @@ def test_the_example_package(install, capsys) -> None:
     assert command("analyze two-phase-commit") == 0
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(
     ("group", "name", "value", "line", "words"),
     [

@@ -202,6 +202,7 @@ def test_what_the_trace_declares() -> None:
     assert simulate(Simulation(5, 9, "sync", (), operations=20)).run.bounds == {"delay_ns": 10_000_000}
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("mutant", BUGS)
 def test_claims_are_the_same_under_a_mutant(mutant: str) -> None:
     assert simulate(Simulation(3, 0, mutant=mutant, operations=5)).run.claims == PROTOCOL.claims

@@ -52,6 +52,7 @@ def test_clocks_follow_their_definitions(seed: int) -> None:
             sent[row["message"]] = (row["lamport"], own)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_messages_are_sent_once_and_arrive_where_they_were_sent(seed: int) -> None:
     sent: dict[int, dict[str, Any]] = {}

@@ -379,6 +379,7 @@ def test_the_same_seed_makes_the_same_trace(store: str) -> None:
     assert to_table(first).equals(to_table(second), check_metadata=True)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("store", STORES)
 def test_written_values_are_unique(store: str) -> None:
     writes = [row["value"] for row in rows_of(run(store, 0)) if row["kind"] == "invoke" and row["f"] == "write"]

@@ -74,6 +74,7 @@ def test_every_class_that_the_progress_can_contain_is_in_the_table():
     assert classes - {Trace} - set(CLASSES.values()) == set()
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(
     "sample",
     ["history-stale-read", "raft-two-leaders-in-term", "sessions-causal-cyclicco", "lock-held-by-two",

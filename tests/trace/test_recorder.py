@@ -179,6 +179,7 @@ class TestRestart:
         assert rows(path)[-1]["vclock"] == {"n1": 3, "n2": 1}
         assert judged(joined(path, tmp_path / "n2.jsonl")).exit_code == 0
 
+    @pytest.mark.sweep(quick=3)
     @pytest.mark.parametrize("cut", range(1, 60, 7))
     def test_a_torn_last_line_is_left_alone_and_told(self, tmp_path: Path, cut: int) -> None:
         path = tmp_path / "n1.jsonl"

@@ -150,6 +150,7 @@ def test_a_weaker_model_follows_from_linearizability_if_it_does_not_fit(recordin
     assert not result["consistency.linearizable"].required
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "failing", ["tracekit.analysis.analyst.read_runs", "tracekit.checks.consistency.linearizability.check._judge"]
 )

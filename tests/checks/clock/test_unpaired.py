@@ -19,6 +19,7 @@ def verdict(tmp_path, events, field, duplicates=False):
     return tracekit.analyze(tmp_path / "run.jsonl", check={"lamport": "clock.lamport"}.get(field, "clock.vector"))
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("field", ["lamport", "vclock"])
 @pytest.mark.parametrize("seed", range(3))
 def test_a_receive_that_does_not_merge(tmp_path, field, seed):

@@ -60,6 +60,7 @@ def lists_of_steps(random: Random) -> list[str]:
     return list(dict.fromkeys(texts))
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("work", [0, 10**9])
 def test_steps_in_bulk_equal_those_parsed_one_by_one(work: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(steps, "kernels", lambda name, **_: kernels(name, work))

@@ -26,6 +26,7 @@ def compiled(name: str, work: int) -> Kernels:
     return kernels(name, 10**9)
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("seed", range(6))
 def test_paths_and_cycles(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     if seed % 2:

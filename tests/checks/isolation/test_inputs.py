@@ -21,6 +21,7 @@ from tracekit.results import Verdict
 ANY = "rw-register:initial=any"
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(("text", "holds", "fails"), [
     pytest.param('a fail: w 1 101; b: scan null {"1":101,"2":20}; b: r 1 10', "read-uncommitted", "causal", id="G1a"),
     pytest.param("a: w 1 101, w 1 11; b: r 1 101, r 2 20", "read-uncommitted", "read-committed", id="G1b"),

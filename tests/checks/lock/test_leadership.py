@@ -17,6 +17,7 @@ def verdict(a: str, b: str, **run: object) -> Verdict:
     return check(rows, "mutual-exclusion", **run).verdict
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     ("a", "b", "expected"),
     [

@@ -44,6 +44,7 @@ def judged(rows: list[Row], name: str, skip: int, start: int = 0) -> CheckResult
     return next(c for c in result.checks if c.check == name)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("rows", "name", "skip"),
     [

@@ -145,6 +145,7 @@ def test_any_events(seed: int) -> None:
             result.to_json()
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("name", ["smr.index", "smr.command", "smr.request", "smr.state", "smr.executed"])
 @pytest.mark.parametrize("value", [1.5, True, "text", 7, ["x"]])
 def test_columns_of_other_types(name: str, value: Any) -> None:

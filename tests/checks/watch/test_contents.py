@@ -43,6 +43,7 @@ def watch(events: list[Event]) -> str:
     return "\n".join("c watch.event " + " ".join(f"watch.{k}={v}" for k, v in event.items()) for event in events)
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("seed", range(12))
 def test_a_correct_watch_may_start_late_and_responses_may_be_lost(seed: int) -> None:
     writes, events = replay(Random(seed), lost=0.4)

@@ -91,6 +91,7 @@ def test_formats() -> None:
     assert "1,2" in printed("sql", "lock", "select 1 as a, 2 as a", "--format", "csv")
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(
     ("query", "message"),
     [

@@ -26,6 +26,7 @@ def test_a_correct_run_with_every_fault_holds() -> None:
     assert {"raft.configuration-change", "raft.configuration-in-use"} <= {c.check for c in result.required if c}
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("start", [150, 300, 500, 800])
 def test_a_late_start_shows_no_violation(tmp_path: Path, start: int) -> None:
     (tmp_path / "late").write_bytes(b"\n".join(gzip.decompress(FAULTS.read_bytes()).splitlines()[start:]))

@@ -61,6 +61,7 @@ def test_a_garbled_line_is_no_pass(tmp_path: Path) -> None:
     assert analyze(log(tmp_path, START(0), "a became leader at te")).exit_code == 3
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("piece", ['"msg":"a became ', '"{Name:a ', "1", "1 ", '"ts":"', "[logterm: "])
 def test_a_long_hostile_line(piece: str, tmp_path: Path) -> None:
     text = '"msg":"a switched to configuration voters=(' + piece * 30_000

@@ -117,6 +117,7 @@ def test_logs_of_several_kinds() -> None:
         draft([Path("servers"), Path("table")])
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("day", "expected"), [("04", "a and b both led term 1"), ("05", "2 runs")])
 def test_logs_of_the_same_hour_are_one_run(day: str, expected: str) -> None:
     Path("b").write_text(f"2025-03-{day}T10:00:01Z became leader in term 1\n")

@@ -21,6 +21,7 @@ def test_what_is_no_recording_is_left_out() -> None:
         assert done.code == 0 and done.out.endswith("1 run: 1 holds; 1 file skipped\n") and "notes.txt" in done.err
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("arguments", ["runs no*", "runs empty", "runs runs/notes.txt", "runs --join", "runs logs"])
 def test_what_was_meant_and_not_checked_fails(arguments: str) -> None:
     log("runs/a.jsonl", *GOOD)
@@ -30,6 +31,7 @@ def test_what_was_meant_and_not_checked_fails(arguments: str) -> None:
     assert analyze(arguments).code == 2
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("layout", ["runs/{}/{}.jsonl", "runs/{}/{}/node.jsonl"])
 def test_runs_in_folders_are_not_mixed(layout: str) -> None:
     """The first run lacks the log of c. With the second run's, it would have two leaders in term 1."""

@@ -6,6 +6,8 @@ import re
 import shutil
 from pathlib import Path
 
+import pytest
+
 from tests.manual import blocks, commands
 from tests.report.ci.conftest import ROOT, analyze, write
 from tracekit.inputs.config import KEYS, find_config
@@ -13,6 +15,7 @@ from tracekit.inputs.config import KEYS, find_config
 PAGE = (ROOT / "docs/guides/ci.md").read_text()
 
 
+@pytest.mark.slow
 def test_the_commands_for_hosts() -> None:
     shutil.copytree(ROOT / "docs/examples/ci", ".", dirs_exist_ok=True)
     (summary,) = [command.shown for command in commands(PAGE) if "== Summary" in command.shown]

@@ -37,6 +37,7 @@ def appends(n: int) -> list[Op]:
     return [Op("append", str(i), None, "ok", moment, moment + 5) for i, moment in enumerate(moments)]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", ["log", "kv"])
 @pytest.mark.parametrize("read", [False, True])
 def test_pairs_of_appends_leave_few_configurations(model: str, read: bool) -> None:

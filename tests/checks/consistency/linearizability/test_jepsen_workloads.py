@@ -128,6 +128,7 @@ def test_transactions_are_no_calls_of_a_set() -> None:
 DRAINED = (1, "drain", None, [2])
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(
     ("calls", "expected"),
     [
