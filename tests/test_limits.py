@@ -31,6 +31,7 @@ from tests.formats import spans
 from tests.formats.logs import LOGS
 from tests.inputs.forms import tar, zipped, zstd
 from tests.inputs.support import CALLS, events, run, save
+from tests.platforms import needs_linux
 from tracekit import TracekitError, read_trace
 from tracekit.base.nesting import MAX_DEPTH, TOO_DEEP
 from tracekit.formats import expressions, leftovers, text, vector_clocks
@@ -46,7 +47,7 @@ from tracekit.order import expressions as predicates
 from tracekit.trace import vectors
 from tracekit.trace.assemble import MAX_COLUMNS, MAX_PROCESSES
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces the memory cap")
+pytestmark = needs_linux
 
 ROOT = Path(__file__).parents[1]
 MB = 10**6
@@ -59,8 +60,6 @@ def in_own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def capped(line: str, cap: int = 1000 * MB, *, machine: int = 0, given: bytes = b"") -> tuple[int, str]:
     """Runs tracekit in a process that can allocate `cap` bytes. machine: the memory that it believes to be there."""
-    if sys.platform != "linux":
-        pytest.skip("only Linux enforces this limit on memory")
     start = f"import resource; resource.setrlimit(resource.RLIMIT_DATA, ({cap}, {cap}))\n"
     if machine:
         Path(".memory").write_text(str(machine))

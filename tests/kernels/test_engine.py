@@ -178,14 +178,10 @@ def test_the_self_test_notices_wrong_code(monkeypatch: pytest.MonkeyPatch) -> No
     assert not self_test.passes()
 
 
-unix_only = pytest.mark.skipif(os.name != "posix", reason="it needs the modes of Unix")
-
-
 @pytest.mark.sweep(quick=2)
-@unix_only
+@needs_unix
 @pytest.mark.parametrize("mode", [0o777, 0o770])
 @pytest.mark.parametrize("level", [0, 1, 2])
-@needs_unix
 def test_a_folder_that_others_can_write_to_is_not_used(
     level: int, mode: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -200,14 +196,12 @@ def test_a_folder_that_others_can_write_to_is_not_used(
     assert caplog.text.count(f"another user can write to {file.parents[level]},") == 1
 
 
-@unix_only
 @needs_unix
 def test_a_sticky_folder_may_hold_the_cache(tmp_path: Path) -> None:
     tmp_path.chmod(0o1777)
     assert cache.folder() is not None
 
 
-@unix_only
 @needs_unix
 def test_only_the_user_root_and_a_personal_group_may_write(monkeypatch: pytest.MonkeyPatch) -> None:
     groups = {1: ("ann", []), 2: ("ann", ["bob"]), 3: ("staff", [])}
@@ -222,7 +216,6 @@ def test_only_the_user_root_and_a_personal_group_may_write(monkeypatch: pytest.M
     assert [is_shared(1, group, 0o775) for group in (1, 2, 3, 4)] == [False, True, True, True]
 
 
-@unix_only
 @needs_unix
 def test_a_file_that_others_can_write_to_is_replaced(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     assert runs_compiled(MUCH)

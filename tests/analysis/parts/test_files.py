@@ -19,6 +19,7 @@ import pytest
 import tracekit
 from benchmarks.recordings import record
 from tests.analysis.parts.forcing import analyze, force_parts, verdicts
+from tests.platforms import needs_linux
 from tracekit.analysis import analyst
 from tracekit.analysis.parts import large_input, schedule, scratch
 from tracekit.analysis.parts.cut import Cut
@@ -208,7 +209,7 @@ def run_limited(limit, size, *arguments):
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(sys.platform != "linux", reason="only Linux reports these figures")
+@needs_linux
 def test_the_process_stays_within_the_limit(large):
     from benchmarks.measure import run
 
