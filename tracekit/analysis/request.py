@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import replace
-from fnmatch import fnmatchcase
 
 from tracekit.base import shell
 from tracekit.base.immutable import immutable
@@ -18,6 +17,7 @@ from tracekit.history.level_names import own_name
 from tracekit.registry import check_names, checks, checks_about, find_check, monitor_checks, select_checks
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.guesses import Guess
+from tracekit.trace.run import DEFAULTS, names_check
 
 
 @immutable
@@ -87,7 +87,7 @@ class Request:
 
     def guesses(self, name: str, execution: Execution) -> tuple[Guess, ...]:
         """What requiring a check rests on: an isolation level that nobody has named is a default."""
-        unnamed = not self.asked and execution.trace.run.claims is None
+        unnamed = not self.asked and not execution.trace.run.is_claimed(name)
         return (default_level(name),) if unnamed and name.startswith("isolation.") else ()
 
     def requires(self, candidate: Check, execution: Execution) -> bool:
@@ -98,10 +98,18 @@ class Request:
             return candidate.name in self.expected
         if self.patterns:
             return False
-        claims = execution.trace.run.claims
-        if claims is not None:
-            return any(_is_claimed(candidate.name, claim) for claim in claims)
+        run = execution.trace.run
+        if run.is_claimed(candidate.name):
+            return True
+        if run.claims is not None and not _keeps_default(run.claims, candidate.name):
+            return False
         return not candidate.measured or candidate.declared(execution)
+
+
+def _keeps_default(claims: Sequence[str], name: str) -> bool:
+    """A claimed consistency model or isolation level always replaces the default one."""
+    is_replaced = _family(name) in ladder.FAMILIES and _family(name) in map(_family, claims)
+    return DEFAULTS in claims and not is_replaced
 
 
 def require_examined(request: Request, results: Sequence[CheckResult], execution: Execution) -> list[CheckResult]:
@@ -143,7 +151,7 @@ def _any_holds(results: Sequence[CheckResult]) -> bool:
 def _undeclared(request: Request, ran: Mapping[str, CheckResult], execution: Execution) -> Iterator[CheckResult]:
     """The UNKNOWN for each name, glob or claim whose checks all lack something, such as the bound that they verify."""
     claims = execution.trace.run.claims or ()
-    wishes = request.patterns.values() or [{name for name in ran if _is_claimed(name, claim)} for claim in claims]
+    wishes = request.patterns.values() or [{name for name in ran if names_check(claim, name)} for claim in claims]
     for names in wishes:
         results = [ran[name] for name in sorted(names) if name in ran and ran[name].required]
         if all(_cannot_decide(result, execution) for result in results):
@@ -168,7 +176,9 @@ def _unmet_claims(request: Request, ran: Mapping[str, CheckResult], execution: E
         return
     families = {_family(name) for name in request.applicable(execution)}
     for claim in run.claims:
-        checks = {name for name in check_names() if _is_claimed(name, claim)}
+        checks = {name for name in check_names() if names_check(claim, name)}
+        if claim == DEFAULTS:
+            continue
         if not checks:
             why = Statement(
                 Why.UNKNOWN_CLAIM, "the run claims to pass this check, but this version of tracekit has no such check"
@@ -207,7 +217,3 @@ def _family(name: str) -> str:
     """A check's family. The three that judge clients' operations count as one."""
     family = name.partition(".")[0]
     return ladder.FAMILIES[0] if family in ladder.FAMILIES else family
-
-
-def _is_claimed(name: str, claim: str) -> bool:
-    return fnmatchcase(name, claim) or name.partition(".")[0] == claim

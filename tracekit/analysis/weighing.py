@@ -11,13 +11,15 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Statement, Why, has_code
+from tracekit.base.statements import Statement, Why, facts_of, has_code
 from tracekit.base.words import count, shorten
 from tracekit.checks.rules.gaps import Gaps
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
+from tracekit.trace.accounts import DRAFTED, Shape
 from tracekit.trace.excerpt import Mark
-from tracekit.trace.guesses import ANY_FIELD, PASS, Alternative, Guess, guesses_among
+from tracekit.trace.guesses import ANY_FIELD, PASS, RIVALS, Alternative, Guess, guesses_among
+from tracekit.trace.subjects import SUBJECTS
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.near_misses import misspellings
 
@@ -37,6 +39,20 @@ FAMILIES_READING = {
 """By field or domain, the families that read it, apart from the family that has the domain's name."""
 OPEN_FAMILIES = ("monitor", "predicate")
 """Their checks are the user's own, and may read anything."""
+
+CHECK_READING = {
+    "f": "consistency.linearizable",
+    "smr.command": "smr.slot-agreement",
+    "raft.vote": "raft.one-vote-per-term",
+    "raft.role": "raft.election-safety",
+    "commit.decision": "atomic-commit.agreement",
+    "lock.name": "lock.mutual-exclusion",
+    "lamport": "clock.lamport",
+    "vclock": "clock.vector",
+}
+"""By field, the check that is undecided if lines with that field were left out."""
+ALWAYS_MATTER = ("f", "smr.command", "raft.vote")
+"""A line with the words of a call, an applied entry or a vote matters, whatever else its log is about."""
 
 MAX_EVENTS_TO_TRY = 100_000
 """A larger run is not checked a second time only to give advice."""
@@ -64,6 +80,8 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
         for other in guess.alternatives:
             if not other.can_be_tried:
                 doubts += _possible_reversals(affected, guess, other)
+            elif guess.facts.get(RIVALS):
+                doubts += _disagreements(affected, judge(_under(other, execution), None), guess, other)
             elif PASS in other.reverses:
                 doubts += _reversals(affected, judge(_under(other, execution), scope), guess, other)
             elif failing := [r for r in affected if r.verdict is not Verdict.HOLDS and _is_shown(r)]:
@@ -75,6 +93,33 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
     if execution.excerpt is not None:
         return _as_excerpt(weighed, execution.excerpt)
     return _suggest_complete(list(weighed.values()), execution, judge)
+
+
+def require_shown(results: Sequence[CheckResult], execution: Execution) -> list[CheckResult]:
+    """Adds an UNKNOWN for each subject that a drafted log shows, if no required check reads it.
+
+    Otherwise whatever a draft cannot read would stop being required, and the rest of the run would pass for it.
+    """
+    by_name = {result.check: result for result in results}
+    deciding = [result.check for result in results if result.required and result.verdict is not Verdict.NOT_APPLICABLE]
+    for field, name in CHECK_READING.items():
+        if any(reads(check, (field,)) for check in deciding):
+            continue
+        result = replace(by_name.get(name, CheckResult(check=name)), required=True, applicable=True)
+        for doubt in _left_out(result, field, execution.trace):
+            result = by_name[name] = _withdraw(result, doubt)
+    return list(by_name.values())
+
+
+def _left_out(result: CheckResult, field: str, trace: Trace) -> Iterator[Doubt]:
+    """Yields why a drafted log may have recorded a field in lines that were not understood."""
+    for guess in guesses_among(trace.inferred):
+        others = [other for other in guess.alternatives if other.fields == (field,) and other.reverses == (PASS,)]
+        yield from (_ambiguity(result, guess, other, "it may be violated.") for other in others)
+    drafted = [account for account in trace.accounts if account.reader == DRAFTED]
+    shapes = [shape for account in drafted for shape in account.shapes if field in shape.fields]
+    if shapes and field in ALWAYS_MATTER:
+        yield _not_understood(result, shapes)
 
 
 def _as_excerpt(results: Mapping[str, CheckResult], mark: Mark) -> list[CheckResult]:
@@ -148,6 +193,8 @@ def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Do
     for result in results:
         at_stake = {Verdict.VIOLATED: run.unsure, Verdict.HOLDS: run.unread, Verdict.UNKNOWN: both}
         for question in at_stake.get(result.verdict, ()) if _is_shown(result) else ():
+            if not reads(result.check, facts_of(question).get(SUBJECTS, (ANY_FIELD,))):
+                continue
             sentence = question if result.required else "the mapping has an open question"
             yield Doubt(result, Statement(Why.OPEN_QUESTION, sentence), steps)
 
@@ -162,13 +209,17 @@ def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Itera
     for result in results:
         shapes = [shape for shape in suspicious if reads(result.check, shape.fields)]
         if shapes and (result.verdict is Verdict.HOLDS or (result.required and _waits_for_input(result))):
-            first, total = shapes[0], sum(shape.count for shape in shapes)
-            sentence = (
-                f"{count(total, 'line')} that tracekit did not understand may record what this check reads, "
-                f"such as {first.place}: {shorten(first.example)}"
-            )
-            step = f"map such lines, or ignore them in the mapping: {first.dismiss}"
-            yield Doubt(result, Statement(Why.INPUT_SKIPPED, sentence), (step,) if first.dismiss else ())
+            yield _not_understood(result, shapes)
+
+
+def _not_understood(result: CheckResult, shapes: Sequence[Shape]) -> Doubt:
+    first, total = shapes[0], sum(shape.count for shape in shapes)
+    sentence = (
+        f"{count(total, 'line')} that tracekit did not understand may record what this check reads, "
+        f"such as {first.place}: {shorten(first.example)}"
+    )
+    step = f"map such lines, or ignore them in the mapping: {first.dismiss}"
+    return Doubt(result, Statement(Why.INPUT_SKIPPED, sentence), (step,) if first.dismiss else ())
 
 
 def _waits_for_input(result: CheckResult) -> bool:
@@ -213,6 +264,28 @@ def _reversals(
         if (worst := next((second for second in news if second.verdict is verdict), None)) is not None:
             yield _ambiguity(CheckResult(check=worst.check, required=True), guess, other, _outcome(worst))
             return
+
+
+def _disagreements(
+    chosen: Sequence[CheckResult], otherwise: Sequence[CheckResult], guess: Guess, other: Alternative
+) -> Iterator[Doubt]:
+    """Compares the run's verdicts as two subjects. The checks of the run's other logs are the same under both."""
+    firsts, seconds = _only_in(chosen, otherwise), _only_in(otherwise, chosen)
+    first, second = _worst(firsts), _worst(seconds)
+    if first and second and {first.verdict, second.verdict} == {*DECIDED}:
+        outcome = f"{second.check} {_outcome(second).removeprefix('it ')}"
+        yield from (_ambiguity(result, guess, other, outcome) for result in firsts if result.verdict is first.verdict)
+
+
+def _only_in(results: Sequence[CheckResult], others: Sequence[CheckResult]) -> list[CheckResult]:
+    """The required results that the other reading does not repeat."""
+    repeated = {(other.check, other.verdict) for other in others}
+    return [result for result in results if result.required and (result.check, result.verdict) not in repeated]
+
+
+def _worst(results: Sequence[CheckResult]) -> CheckResult | None:
+    ranks = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS)
+    return next((result for verdict in ranks for result in results if result.verdict is verdict), None)
 
 
 def _is_reversed(first: CheckResult, second: CheckResult) -> bool:

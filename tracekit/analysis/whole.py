@@ -10,7 +10,7 @@ from dataclasses import replace
 from tracekit.analysis.blame import assign_blame
 from tracekit.analysis.request import Request, require_examined
 from tracekit.analysis.result import RunResult, TraceSummary
-from tracekit.analysis.weighing import guesses_of_run, weigh
+from tracekit.analysis.weighing import guesses_of_run, require_shown, weigh
 from tracekit.base import shell
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed, Statement, Why, has_code
@@ -86,6 +86,8 @@ def conclude(
     request: Request, execution: Execution, results: Sequence[CheckResult], not_checked: tuple[str, ...], digest: str
 ) -> RunResult:
     """Collects the weighed results of the checks into that of the run."""
+    if not request.patterns:
+        results = require_shown(results, execution)
     results = require_examined(request, sorted(results, key=lambda result: result.check), execution)
     results = assign_blame(results, execution, execution.trace.run.broken_assumptions)
     return RunResult(

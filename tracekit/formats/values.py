@@ -170,6 +170,12 @@ class Values:
         """Returns the given rows, in the given order."""
         return Values(self.codes[rows], self.distinct, self.unique)
 
+    def spread(self, rows: Bool) -> Values:
+        """Undoes a selection: puts the values into the given rows of a longer column."""
+        codes = np.full(len(rows), -1, np.int32)
+        codes[rows] = self.codes
+        return Values(codes, self.distinct, self.unique)
+
     def among(self, wanted: Collection[str]) -> Bool:
         """Returns which rows have one of the given strings as their value."""
         if self.is_text:

@@ -10,7 +10,8 @@ from typing import Any
 from tracekit.base.statements import Assumed
 from tracekit.formats.excerpt import Excerpt
 from tracekit.mappings.mapping import MappingFile, OtherReading, Source
-from tracekit.trace.guesses import ANY_FIELD, PASS, VIOLATION, Alternative, Guess, guesses_among
+from tracekit.trace.guesses import ANY_FIELD, PASS, RIVALS, VIOLATION, Alternative, Guess, guesses_among
+from tracekit.trace.subjects import CORE_SUBJECTS
 from tracekit.trace.trace import Trace
 
 CONFIRM = "delete the line `drafted = true`"
@@ -53,27 +54,47 @@ class Guesses:
         for source in mapping.sources:
             written.setdefault(source.target, _describe(source))
         for target in dict.fromkeys([*written, *(other.target for other in mapping.other_readings)]):
-            others = [other for other in mapping.other_readings if other.target == target]
+            others = [other for other in mapping.other_readings if other.target == target and not _is_omission(other)]
             if others or (mapping.drafted and target in written):
                 confirm = f"delete the line `{others[0].key}`" if others else CONFIRM
                 chosen = f"{target} is {written.get(target, 'not mapped')}"
                 alternatives = [self._alternative(other) for other in others]
                 facts = {"drafted": target, "unconfirmed": mapping.drafted, "mapping": mapping.title}
                 self.made.append(Guess(Assumed.READER, chosen, "drafted", self._advice(confirm), alternatives, **facts))
+        self._add_omissions()
+        self._add_rivals()
+
+    def _add_omissions(self) -> None:
+        """Nothing can confirm this guess but a meaning for the lines, so both readings have the same advice."""
+        for other in filter(_is_omission, self.mapping.other_readings):
+            alternative = self._alternative(other)
+            advice = self._advice(f"give such lines a meaning, and then delete the line `{other.key}`")
+            chosen = f"no line that was left out records {other.target}"
+            others = [replace(alternative, declare=advice)]
+            self.made.append(Guess(Assumed.READER, chosen, "drafted", advice, others, mapping=self.mapping.title))
+
+    def _add_rivals(self) -> None:
+        advice = "say what the log is about with --check or --model"
+        others = [
+            Alternative(rival.reading, rival.evidence, advice, partial(self.read, rival.mapping))
+            for rival in self.mapping.rivals
+        ]
+        if others:
+            facts = {"mapping": self.mapping.title, RIVALS: True}
+            self.made.append(Guess(Assumed.READER, "the log's subject is the drafted one", "drafted", advice, others, **facts))
 
     def _alternative(self, other: OtherReading) -> Alternative:
         delete = f"delete the line `{other.key}`"
         if not other.sources:
             verdict, field = PASS if other.sort == "unread" else VIOLATION, other.target
             advice = self._advice(f"correct `{other.target}`, and {delete}")
-            fields = (field if "." in field else ANY_FIELD,)
+            fields = (field if "." in field or field in CORE_SUBJECTS else ANY_FIELD,)
             return Alternative(other.reading, other.evidence, advice, reverses=(verdict,), fields=fields)
-        first = next((source for source in self.mapping.sources if source.target == other.target), None)
-        changes = self._with_sources(
-            lambda source: list(other.sources) if source == first else [source] * (source.target != other.target)
-        )
+        own = [source for source in self.mapping.sources if (source.target, source.only) == (other.target, other.only)]
+        changes = self._with_sources(lambda source: list(other.sources) if source in own[:1] else [source] * (source not in own))
         advice = self._advice(f"set `{other.target}` to the value of `then`, and {delete}")
-        return replace(self.other(other.reading, other.evidence, "", **changes), declare=advice)
+        reverses = (VIOLATION,) if other.only_violations else (PASS, VIOLATION)
+        return replace(self.other(other.reading, other.evidence, "", **changes), declare=advice, reverses=reverses)
 
     def _with_sources(self, change: Callable[[Source], list[Source]]) -> dict[str, Any]:
         def changed(table: tuple[Source, ...]) -> tuple[Source, ...]:
@@ -83,6 +104,11 @@ class Guesses:
 
     def _advice(self, step: str) -> str:
         return f"in {self.mapping.title}, {step}"
+
+
+def _is_omission(other: OtherReading) -> bool:
+    """Whether a reading says that lines which the mapping leaves out may record its target."""
+    return other.sort == "unread" and not other.sources
 
 
 def with_open_questions(trace: Trace) -> tuple[Trace, list[str]]:

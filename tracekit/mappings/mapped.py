@@ -135,12 +135,12 @@ def _apply(path: Path, guesses: Guesses, table: Table, rejects: Ledger) -> Trace
     tables = [reader.calls_or_events(sources) for sources in (*mapping.events, mapping.operation) if sources]
     Timeline(tables, reader.zones, rejects.line_of(table.lines), guesses).settle()
     events = [
-        _events(columns, sources, alone=len(mapping.events) == 1)
+        _events(columns, sources, alone=len(mapping.events) == 1 and not sources[0].only)
         for columns, sources in zip(tables, mapping.events, strict=False)
     ]
-    if events and not any(event.has_kinds for event in events):
+    if events and not mapping.selects_rows and not any(event.has_kinds for event in events):
         raise _no_kinds(path, mapping, table)
-    if mapping.operation:
+    if mapping.operation and (not events or not mapping.operation[0].only or tables[-1]["f"].present.any()):
         events.append(
             only_calls(
                 tables[-1], table,
@@ -161,7 +161,11 @@ def _events(columns: dict[str, Values], sources: Sequence[Source], *, alone: boo
 
 def mapped_columns(table: Table, sources: Sequence[Source]) -> dict[str, Values]:
     """Applies sources to a table, and returns the resulting columns by target."""
-    return _Reader(table, Rejects("")).columns(sources)
+    if not sources or not sources[0].only:
+        return _Reader(table, Rejects("")).columns(sources)
+    rows = table.matching(sources[0].only)
+    columns = _Reader(table.select(rows), Rejects("")).columns(sources)
+    return {target: values.spread(rows) for target, values in columns.items()}
 
 
 def _require(path: Path, mapping: MappingFile, source: Source, table: Table, excerpt: Excerpt) -> None:
@@ -260,7 +264,20 @@ class _Reader:
         self.presence: dict[str, Presence] = {}
 
     def calls_or_events(self, sources: Sequence[Source]) -> dict[str, Values]:
-        """Returns the columns of one table of the mapping. Calls that lack a value are not understood."""
+        """Returns the columns of one table of the mapping. They are empty in the rows that its `only` leaves out."""
+        if not sources[0].only:
+            return self._calls_or_events(sources)
+        whole = self.table
+        rows = whole.matching(sources[0].only)
+        if not rows.any():
+            return {source.target: Values.absent(len(whole)) for source in sources}
+        self.table = whole.select(rows)
+        columns = self._calls_or_events(sources)
+        self.table = whole
+        return {target: values.spread(rows) for target, values in columns.items()}
+
+    def _calls_or_events(self, sources: Sequence[Source]) -> dict[str, Values]:
+        """Calls that lack a value are not understood."""
         assert self.guesses is not None, "a whole mapping is being applied"
         self.presence = {}
         columns = self.columns(sources)

@@ -24,13 +24,16 @@ from tracekit.errors import TracekitError, nearest
 from tracekit.formats.times import UNITS, parse_zone
 from tracekit.mappings.patterns import Pattern, compile_pattern, mentions_escape
 from tracekit.mappings.templates import MEANING, Template, compile_template
-from tracekit.trace.run import Run
+from tracekit.trace.run import DEFAULTS, Run
 from tracekit.trace.schema import FIELD, REQUIRED
+from tracekit.trace.subjects import CORE_SUBJECTS, about_subjects
 from tracekit.vocabulary.span import SPAN_ID
 
 TOP = ("absent", "csv", "date", "drafted", "encoding", "event", "ignore", "in_order", "one_recorder", "only",
-       "operation", "patterns", "recognise", "run", "sequential", "servers", "spans",
+       "operation", "otherwise", "patterns", "recognise", "run", "sequential", "servers", "spans",
        "templates", "text", "unwrap", "zone")  # fmt: skip
+MEANINGS = ("event", "one_recorder", "operation", "otherwise", "patterns", "run", "templates")
+"""The keys that say what lines mean. An [[otherwise]] table has its own, and shares the others."""
 LIBRARY = Path(__file__).parent / "library"
 UNSAVED = Path("the draft")
 """What messages call a mapping that ``--from infer`` drafted."""
@@ -71,6 +74,7 @@ class Source:
     bits: the first and the last bit to keep.
     unit: of times. If it is empty, they are in ns.
     nil: whether a row without a value means nil, if the mapping says so.
+    only: the rows that the source's whole table applies to, by their values. If it is empty, all rows.
     """
 
     target: str
@@ -94,6 +98,7 @@ class Source:
     optional: bool = False
     nil: bool | None = None
     per: str = field(default="", kw_only=True)
+    only: Mapping[str, tuple[str, ...]] = field(default_factory=dict, kw_only=True)
 
     @property
     def paths(self) -> Iterator[str]:
@@ -102,6 +107,7 @@ class Source:
             yield from braces(column)[1::2] or [column]
         yield from self.when
         yield from self.unless
+        yield from self.only
 
 
 @immutable_value
@@ -109,6 +115,7 @@ class OtherReading:
     """An `unsure` or `unread` line that names another reading of a target.
 
     sources: what the target would come from. Without any, the reading cannot be tried.
+    only_violations: whether it is tried only to see if a violation remains.
     """
 
     sort: str
@@ -116,11 +123,26 @@ class OtherReading:
     reading: str
     evidence: str
     sources: tuple[Source, ...] = ()
+    only_violations: bool = field(default=False, kw_only=True)
+
+    @property
+    def only(self) -> Mapping[str, tuple[str, ...]]:
+        """The rows of the table that the reading belongs to."""
+        return self.sources[0].only if self.sources else {}
 
     @property
     def key(self) -> str:
         """The key of the line in the mapping."""
         return f'{self.sort}."{self.target}"' if "." in self.target else f"{self.sort}.{self.target}"
+
+
+@immutable_value
+class Rival:
+    """An [[otherwise]] table: a mapping that reads the same lines as another subject."""
+
+    reading: str
+    evidence: str
+    mapping: MappingFile
 
 
 def braces(text: str) -> list[str]:
@@ -133,12 +155,19 @@ class Filter:
     """Selects rows to keep or to ignore, by a pattern in their line or by the value of a column.
 
     wanted: the values, as strings. ``*`` matches any.
+    also: the values that other columns must have as well.
     """
 
     keep: bool
     expression: Pattern | None = None
     column: str = ""
     wanted: tuple[str, ...] = ()
+    also: Mapping[str, tuple[str, ...]] = field(default_factory=dict, kw_only=True)
+
+    @property
+    def condition(self) -> dict[str, tuple[str, ...]]:
+        """The values by column. It is empty for a pattern."""
+        return {self.column: self.wanted, **self.also} if self.column else {}
 
 
 @immutable_value
@@ -210,6 +239,7 @@ class MappingFile:
     in_order: whether the lines are in time order. sequential: whether a process makes one call at a time. Both are
         None unless the mapping says.
     unwrap: whether the mapping is for the lines without their wrapper, such as Docker's. If None, both are tried.
+    rivals: other subjects that the log may be about.
     """
 
     path: Path
@@ -228,6 +258,7 @@ class MappingFile:
     sequential: bool | None = None
     unwrap: bool | None = None
     servers: ServerRules | None = field(default=None, kw_only=True)
+    rivals: tuple[Rival, ...] = field(default=(), kw_only=True)
 
     @property
     def name(self) -> str:
@@ -243,6 +274,11 @@ class MappingFile:
     def sources(self) -> tuple[Source, ...]:
         """The sources of all tables."""
         return tuple(source for table in (*self.events, self.operation) for source in table)
+
+    @property
+    def selects_rows(self) -> bool:
+        """Whether a table applies only to some rows."""
+        return any(source.only for source in self.sources)
 
 
 def load_mapping(path: Path) -> MappingFile:
@@ -334,19 +370,34 @@ class _Parser:
             operation.setdefault("process", "@file")
         self.check_spelling(raw)
         others = list[OtherReading]()
-        run = run | {sort: self.questions(sort, [*tables, operation or {}], others) for sort in ("unsure", "unread")}
+        asked = {sort: self.questions(sort, [*tables, operation or {}], others) for sort in ("unsure", "unread")}
+        run = run | asked
         if misspelled := self.misspelled(operation or {}):
             run = run | {sort: [*run[sort], *misspelled] for sort in ("unsure", "unread")}
         processes = self.texts("processes", run.pop("processes", []))
         layout, events, calls = self.layout(raw), tuple(map(self.sources, tables)), self.sources(operation or {})
+        declared = replace(Run.from_json(json.dumps(run), f"{self.path}, [run]"), unsure=tuple(run["unsure"]))
+        is_draft = bool(self.flag("drafted", raw))
+        if is_draft and declared.claims and DEFAULTS not in declared.claims:  # Earlier releases did not write it.
+            declared = replace(declared, claims=(*declared.claims, DEFAULTS))
         return MappingFile(
             self.path, replace(layout, keep_colours=self.keep_colours), events, calls,
-            Run.from_json(json.dumps(run), f"{self.path}, [run]"), processes, bool(self.flag("one_recorder", raw)),
-            drafted=bool(self.flag("drafted", raw)), other_readings=tuple(others), date=self.date(raw.get("date")),
+            declared, processes, bool(self.flag("one_recorder", raw)),
+            drafted=is_draft, other_readings=tuple(others), date=self.date(raw.get("date")),
             zone=self.zone(raw.get("zone")), in_order=self.flag("in_order", raw),
             sequential=self.flag("sequential", raw), harmless=harmless, unwrap=self.flag("unwrap", raw),
-            servers=self.servers(raw, layout),
+            servers=self.servers(raw, layout), rivals=tuple(self.rivals(raw)),
         )  # fmt: skip
+
+    def rivals(self, raw: Mapping[str, Any]) -> Iterator[Rival]:
+        """Parses the [[otherwise]] tables."""
+        tables = raw.get("otherwise", [])
+        shared = {key: value for key, value in raw.items() if key not in MEANINGS}
+        for table in tables if isinstance(tables, list) else [None]:
+            if not isinstance(table, dict) or not {"if", "because"} <= table.keys():
+                raise self.invalid("otherwise", tables, '[[otherwise]] with if = "..." and because = "..."')
+            reading, evidence = str(table.pop("if")), str(table.pop("because"))
+            yield Rival(reading, evidence, self.mapping(shared | table))
 
     def servers(self, raw: Mapping[str, Any], layout: Layout) -> ServerRules | None:
         table = raw.get("servers")
@@ -407,23 +458,28 @@ class _Parser:
 
         others: receives the entries that name another reading in place of asking.
         """
-        questions = []
-        for entries in (table.pop(sort, {}) for table in tables):
+        questions: list[str] = []
+        for table in tables:
+            entries = table.pop(sort, {})
             if not isinstance(entries, dict):
                 raise self.invalid(sort, entries, f'{sort}.key = "a question"')
             for target, entry in entries.items():
                 readings = entry if isinstance(entry, list) else [entry]
                 if all(isinstance(reading, dict) and "if" in reading for reading in readings):
-                    others += [self.other_reading(sort, target, reading) for reading in readings]
+                    others += [self.other_reading(sort, target, reading, table) for reading in readings]
                 else:
-                    questions.append(f"{_title(self.path)} ({sort}.{target}): {entry}")
+                    questions.append(_about_table(f"{_title(self.path)} ({sort}.{target}): {entry}", table))
         return questions
 
-    def other_reading(self, sort: str, target: str, entry: Mapping[str, Any]) -> OtherReading:
-        if entry.keys() - {"then"} != {"if", "because"}:
+    def other_reading(self, sort: str, target: str, entry: Mapping[str, Any], table: Mapping[str, Any]) -> OtherReading:
+        if entry.keys() - {"then", "only_violations"} != {"if", "because"}:
             raise self.invalid(f"{sort}.{target}", entry, '{ if = "...", because = "...", then = SOURCE }')
-        sources = self.sources({target: entry["then"]}) if "then" in entry else ()
-        return OtherReading(sort, target, str(entry["if"]), str(entry["because"]), sources)
+        only = {"only": table["only"]} if _selects_rows(table) else {}
+        sources = self.sources({**only, target: entry["then"]}) if "then" in entry else ()
+        only_violations = bool(self.flag("only_violations", entry))
+        return OtherReading(
+            sort, target, str(entry["if"]), str(entry["because"]), sources, only_violations=only_violations
+        )
 
     def require(self, table: dict[str, Any], name: str, *required: str) -> None:
         for target in required:
@@ -513,22 +569,34 @@ class _Parser:
         return {name: self.words(target, wanted) for name, wanted in value.items()}
 
     def filters(self, key: str, raw: Mapping[str, Any]) -> Iterator[Filter]:
-        """Parses `only` or `ignore`: a pattern for whole lines, or columns with their values."""
+        """Parses `only` or `ignore`: a pattern for whole lines, or columns with their values.
+
+        `ignore` may also be a list. A row is then ignored if it fits one member, in all of that member's columns.
+        """
         entry = raw.get(key, {})
-        if isinstance(entry, str):
-            yield Filter(key == "only", expression=self.pattern(entry, self.at(key)))
-        elif isinstance(entry, dict):
-            for column, wanted in entry.items():
-                yield Filter(key == "only", column=column, wanted=self.words(key, wanted))
+        if isinstance(entry, dict):
+            members = [{column: wanted} for column, wanted in entry.items()]
         else:
-            raise self.invalid(key, entry, 'a regular expression, or { column = ["text", ...] }')
+            members = entry if isinstance(entry, list) and key == "ignore" else [entry]
+        for member in members:
+            if isinstance(member, str):
+                yield Filter(key == "only", expression=self.pattern(member, self.at(key)))
+            elif isinstance(member, dict) and member:
+                (column, wanted), *others = self.condition(key, member).items()
+                yield Filter(key == "only", column=column, wanted=wanted, also=dict(others))
+            else:
+                raise self.invalid(key, entry, 'a regular expression, or { column = ["text", ...] }')
 
     def sources(self, table: Mapping[str, Any]) -> tuple[Source, ...]:
-        return tuple(
+        only = self.condition("only", table["only"]) if _selects_rows(table) else {}
+        sources = tuple(
             self.source(target, choice)
             for target, value in table.items()
+            if target != "only" or not only
             for choice in (value or [None] if isinstance(value, list) else [value])
         )
+        # A log need not have any of the selected rows, nor their columns.
+        return tuple(replace(source, only=only, optional=True) for source in sources) if only else sources
 
     def source(self, target: str, value: Any) -> Source:
         number, text = self.place(target)
@@ -584,6 +652,20 @@ class _Parser:
             raise self.invalid(target, value, "bits = [first, last], where 0 is the lowest bit")
         first, last = (self.number(target, bit, 0, 127) or 0 for bit in value)
         return first, last
+
+
+def _selects_rows(table: Mapping[str, Any]) -> bool:
+    """Whether a table's `only` is a condition, and not the source of a column with that name."""
+    only = table.get("only")
+    return isinstance(only, dict) and bool(only) and only.keys().isdisjoint(ORIGINS)
+
+
+def _about_table(question: str, table: Mapping[str, Any]) -> str:
+    """A question about some of the rows concerns only the checks that read their fields."""
+    if not _selects_rows(table):
+        return question
+    subjects = {target.partition(".")[0] for target in table if "." in target or target in CORE_SUBJECTS}
+    return about_subjects(question, subjects)
 
 
 def _almost_key(name: str, missing: Sequence[str]) -> str | None:

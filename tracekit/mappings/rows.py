@@ -122,6 +122,20 @@ class Table:
         table._names, table.comparisons, table.decimal_comma = self._names, self.comparisons, self.decimal_comma
         return table
 
+    def select(self, rows: Bool) -> Table:
+        """Does what `take` does for a mask, and forgets the values that only the other rows have."""
+        places = np.flatnonzero(rows)
+        table = self.take(places)
+        table.columns = {path: values.only(rows).take(places) for path, values in self.columns.items()}
+        return table
+
+    def matching(self, condition: Mapping[str, Collection[str]]) -> Bool:
+        """Returns the rows that have one of the given values in each column. ``*`` matches any value."""
+        rows = np.ones(len(self), np.bool_)
+        for name, wanted in condition.items():
+            rows &= self.column(name).matching(wanted)
+        return rows
+
 
 class JsonTable(Table):
     """Rows that are JSON objects. DuckDB extracts only the requested paths."""
@@ -291,7 +305,7 @@ def read_table(
     """
     keep_ends = layout.kind == "jsonl" and not any(rule.expression for rule in layout.filters)
     lines, texts = split_lines(data if layout.keep_colours else strip_colours(data), keep_ends=keep_ends)
-    wanted = [*paths, *layout.templates, *(kept.column for kept in layout.filters if kept.column)]
+    wanted = [*paths, *layout.templates, *(name for kept in layout.filters for name in kept.condition)]
     try:
         records = split_documents(lines, texts, _first_names(wanted)) if layout.kind == "jsonl" else None
     except NestingError as error:
@@ -322,8 +336,7 @@ def select_rows(table: Table, layout: Layout, file: Path, rejects: Rejects) -> T
             table.comparisons.add(f"only.{kept.column}", kept.wanted, table.column(kept.column))
     for kept in layout.filters:
         if kept.column:
-            values = table.column(kept.column)
-            rows = values.matching(kept.wanted) == kept.keep
+            rows = table.matching(kept.condition) == kept.keep
             _select_lines(rows, table.lines, table.texts, rejects, IGNORED)
             table = table if rows.all() else table.take(np.flatnonzero(rows))
     table.columns |= {FILE: Values.constant(stem(file), len(table)), PATH: Values.constant(str(file), len(table))}

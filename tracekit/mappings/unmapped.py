@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from itertools import groupby
 from pathlib import Path
 
 import numpy as np
@@ -44,7 +45,7 @@ def close_account(trace: Trace, table: Table, mapping: MappingFile, ledger: Ledg
 def require_events(path: Path, mapping: MappingFile, table: Table, data: bytes) -> None:
     """Raises TracekitError TK201 if a draft finds no event in a log. One with nothing but chatter may be skipped."""
     calls = [name for source in mapping.sources if source.target == "f" for name in source.paths]
-    if len(table) and (not calls or any(table.column(name).present.any() for name in calls)):
+    if len(table) and (not calls or mapping.selects_rows or any(table.column(name).present.any() for name in calls)):
         return
     from tracekit.formats.words import WORDS, split_words
 
@@ -78,7 +79,7 @@ def keep_understood(events: Events, table: Table, mapping: MappingFile, ledger: 
     columns, size = events.columns, len(table)
     named = columns["process"].present & ~columns["process"].among(("",))
     valid = named & columns["kind"].among(KINDS)
-    content = valid & _has_content(columns)
+    content = valid & with_content(columns)
     unfitted = table.columns[UNFITTED].present if UNFITTED in table.columns else np.zeros(size, np.bool_)
     has_event, has_content = _rows_with(events.rows[valid], size), _rows_with(events.rows[content], size)
     if any(source.target == "transaction" for source in mapping.operation):
@@ -110,7 +111,7 @@ def _is_content(target: str) -> bool:
     return target in CONTENT or "." in target
 
 
-def _has_content(columns: Mapping[str, Values]) -> Bool:
+def with_content(columns: Mapping[str, Values]) -> Bool:
     """Returns which events say more than that their process wrote a line."""
     content = ~columns["kind"].among(("internal",))
     for target, values in columns.items():
@@ -135,7 +136,9 @@ def _enter_unused(
     if not mapping.drafted:  # its author chose these columns, so an unknown word in them is an unknown event
         verbs = [source for source in mapping.sources if source.target in ("kind", "f") and _reads_own_value(source)]
         own += [replace(source, values=None) for source in verbs]
-    substantial = np.any([meaning, *(values.present for values in apply(part, own).values())], axis=0)
+    by_table = (list(alike) for _, alike in groupby(own, key=lambda source: source.only))
+    given = [values.present for sources in by_table for values in apply(part, sources).values()]
+    substantial = np.any([meaning, *given], axis=0)
     ignored = fitted & ~meaning
     rest = ~ignored & ~ledger.is_skipped(part.lines)
     _skip(part, ignored, IGNORED, ledger)

@@ -22,6 +22,9 @@ ANY_FIELD = "*"
 PASS, VIOLATION = "holds", "violated"
 """The verdicts that another reading may reverse, spelled as in `Verdict`."""
 
+RIVALS = "rivals"
+"""The fact of a guess whose alternatives have other checks, so that only the verdicts of the whole run compare."""
+
 
 @immutable
 class Alternative:

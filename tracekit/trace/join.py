@@ -23,6 +23,7 @@ from tracekit.trace.columns import AnyColumn, Column, ListColumn, concatenate_al
 from tracekit.trace.guesses import joint_guesses
 from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS, Kind
+from tracekit.trace.subjects import joint_claims, joint_questions
 from tracekit.trace.trace import SetAsides, Trace, process_order
 from tracekit.trace.vectors import reorder
 
@@ -310,24 +311,17 @@ def _merge_runs(traces: Sequence[Trace], here: set[str]) -> Run:
         values = [(getattr(trace.run, entry.name), trace) for trace in traces]
         if entry.name == "coverage":
             merged[entry.name] = _merge_coverage(traces, here)
-        elif entry.name in ("byzantine", "claims", "undecidable", "unsure", "unread", "broken_assumptions"):
-            lists = [value for value, _ in values if value is not None]
-            merged[entry.name] = tuple(dict.fromkeys(v for value in lists for v in value)) if lists else None
+        elif entry.name == "claims":
+            merged[entry.name] = joint_claims(traces)
+        elif entry.name == "unsure":
+            merged[entry.name] = joint_questions(traces)
+        elif entry.name in ("byzantine", "undecidable", "unread", "broken_assumptions"):
+            merged[entry.name] = tuple(dict.fromkeys(member for members, _ in values for member in members))
         elif isinstance(values[0][0], Mapping):
             merged[entry.name] = _common_entries(entry.name, values)
         else:
             merged[entry.name] = _common_value(entry.name, [(v, trace) for v, trace in values if v is not None])
-    if _history_is_unclaimed(traces, merged["claims"]):
-        merged["claims"] += ("consistency.linearizable",)
     return Run(**merged)
-
-
-def _history_is_unclaimed(traces: Sequence[Trace], claims: tuple[str, ...] | None) -> bool:
-    """Whether the claims in the servers' logs would turn off the default check of their clients' history."""
-    histories = [trace for trace in traces if "f" in trace]
-    if not claims or any(claim.startswith(("consistency", "session")) for claim in claims):
-        return False
-    return bool(histories) and all(trace.run.claims is None for trace in histories)
 
 
 def _merge_coverage(traces: Sequence[Trace], here: set[str]) -> dict[str, Mapping[str, bool]]:

@@ -17,6 +17,14 @@ SAMPLED = "sampled"
 EXCERPT = "tracekit.excerpt"
 """A key of `Run.other`. It marks the output of ``tracekit shrink``; see `tracekit.trace.excerpt`."""
 
+DEFAULTS = "defaults"
+"""The claim that keeps the default checks. A protocol's other rules then count as far as the run has the evidence."""
+
+
+def names_check(claim: str, check: str) -> bool:
+    """Whether a claim is a check's name, a glob that matches it, or its family."""
+    return fnmatchcase(check, claim) or check.partition(".")[0] == claim
+
 
 @rejects_old_order(byzantine=type(None), claims=str, undecidable=Mapping)
 @dataclass(frozen=True)
@@ -30,6 +38,7 @@ class Run:
     n, f: how many processes run the protocol, and how many of them may be faulty.
     byzantine: processes known not to follow the protocol. Rules apply only to the others.
     claims: globs of the checks that the run promises to pass. None means undeclared; an empty tuple claims nothing.
+        They replace the default checks, unless `DEFAULTS` is among them.
     undecidable: globs of checks that this kind of recording may lack evidence for. If unknown, they do not count.
     unsure, unread: open questions of a mapping. While `unsure` has one, no check is violated. While `unread` has one,
         no check holds.
@@ -83,7 +92,17 @@ class Run:
 
     def may_not_decide(self, check: str) -> bool:
         """Whether the run says that this kind of recording may lack the evidence for a check."""
-        return any(fnmatchcase(check, glob) for glob in self.undecidable)
+        return self._is_extra_default(check) or any(fnmatchcase(check, glob) for glob in self.undecidable)
+
+    def _is_extra_default(self, check: str) -> bool:
+        """Claims list the rules of a protocol that the log's fields decide. Many logs have no ids for `channel`."""
+        if self.claims is None or DEFAULTS not in self.claims or self.is_claimed(check):
+            return False
+        return check.partition(".")[0] in {"channel", *(claim.partition(".")[0] for claim in self.claims)}
+
+    def is_claimed(self, check: str) -> bool:
+        """Whether a claim names a check, by its name, a glob or its family."""
+        return any(names_check(claim, check) for claim in self.claims or ())
 
     @classmethod
     def from_json(cls, text: str | bytes, at: str) -> Run:

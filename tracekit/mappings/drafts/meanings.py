@@ -19,6 +19,7 @@ from tracekit.mappings.drafts.protocol_columns import Fields
 from tracekit.mappings.drafts.sentences import Reader, Sentence, mine, sentences_of, unread
 from tracekit.mappings.drafts.snapshots import snapshots
 from tracekit.mappings.templates import MEANING
+from tracekit.trace.run import DEFAULTS
 
 UNREAD = 8
 """A draft shows up to this many messages that have no meaning."""
@@ -109,7 +110,8 @@ def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tab
     mapped += log.time("time_ns", log.take(log.time_column("time", fields.rows)))
     if not any(line.startswith("name =") for line in fields.lines):
         mapped += _name(log, kind, raft="raft.term-monotonic" in claims)
-    run += [f"claims = {inline(claims)}    # the checks that these fields can decide"] * bool(claims)
+    if claims:
+        run.append(f"claims = {inline([*claims, DEFAULTS])}    # what these fields decide, and whatever else they show")
     lines = ["[event]", *mapped, *fields.lines, *clocks, *(["", "[run]", *run] if run else [])]
     what = "one line per message or other event" if kind else ONLY_EVENTS
     return Tables(what, lines, bool(fields.lines or kind or clocks), partial=not (fields.lines or kind))

@@ -1,0 +1,59 @@
+"""What each log of a run is about. What one log declares must not weaken the checks of another one's subject."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from tracekit.base.statements import Statement, Why, facts_of
+from tracekit.trace.run import DEFAULTS
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+SUBJECTS = "subjects"
+"""The fact of an open question that concerns only the checks of some subjects."""
+CALLS = "f"
+CORE_SUBJECTS = (CALLS, "txn", "lamport", "vclock", "message")
+"""The fields outside of any domain that bring checks of their own."""
+LINEARIZABLE = "consistency.linearizable"
+
+
+def subjects_of(log: Trace) -> set[str]:
+    """Returns the domains of a log's fields and event names, such as ``raft``, and its core fields that checks read."""
+    subjects = {name.partition(".")[0] for name in (*log.columns, *log.names) if "." in name}
+    subjects |= {name for name in CORE_SUBJECTS if name in log}
+    if log.is_kind(Kind.SEND, Kind.RECEIVE).any():
+        subjects.add("message")
+    calls = log.get(CALLS)
+    if calls is not None and calls.texts is not None and calls.code("txn") >= 0:
+        subjects.add("txn")
+    return subjects
+
+
+def joint_claims(logs: Sequence[Trace]) -> tuple[str, ...] | None:
+    """Merges the claims. A log that has none keeps the default checks of the subjects that only it is about."""
+    claiming = [log for log in logs if log.run.claims is not None]
+    if not claiming:
+        return None
+    claims = tuple(dict.fromkeys(claim for log in claiming for claim in log.run.claims or ()))
+    others = [log for log in logs if log.run.claims is None]
+    if not claims or not others or DEFAULTS in claims:
+        return claims
+    unclaimed = set().union(*map(subjects_of, others)).difference(*map(subjects_of, claiming))
+    if unclaimed - {CALLS, "replica", "history"}:
+        return (*claims, DEFAULTS)
+    has_model = any(claim.startswith(("consistency", "session")) for claim in claims)
+    return (*claims, LINEARIZABLE) if CALLS in unclaimed and not has_model else claims
+
+
+def about_subjects(question: str, subjects: Collection[str]) -> str:
+    """Limits a question to the checks of some subjects. Without any, it concerns every check."""
+    return Statement(Why.OPEN_QUESTION, question, **{SUBJECTS: tuple(sorted(subjects))}) if subjects else question
+
+
+def joint_questions(logs: Sequence[Trace]) -> tuple[str, ...]:
+    """Merges the `unsure` questions. Each concerns only the subjects of the logs that ask it."""
+    subjects: dict[str, set[str]] = {}
+    for log in logs:
+        for question in log.run.unsure:
+            subjects.setdefault(question, set()).update(facts_of(question).get(SUBJECTS) or subjects_of(log))
+    return tuple(about_subjects(question, own) for question, own in subjects.items())
