@@ -251,6 +251,13 @@ class Sign:
         return not (self.unless and self.unless.search(sentence))
 
 
+def signs_in(shape: str) -> set[str]:
+    """Returns the fields that the words of a whole line point to, with the labels of its values."""
+    sentence = _sentence(shape)
+    signs = (sign for sign in _signs() if sign.fields != ("f",) or not sign.if_recorded)
+    return {field for sign in signs if sign.is_in(sentence) for field in sign.fields}
+
+
 def fields_with_signs() -> list[str]:
     """Returns the fields that a line's words can point to."""
     return list(dict.fromkeys(field for sign in _signs() for field in sign.fields))

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
@@ -59,11 +60,11 @@ def _needs_draft(log: Path) -> bool:
     return bool(head) and not is_binary(head) and not own_reader(log, head)
 
 
-def draft_of(logs: Sequence[Path]) -> Draft:
+def draft_of(logs: Sequence[Path], about: Collection[str] = (), echoes: Sequence[str] = ()) -> Draft:
     """Drafts one mapping for some of `logs_in`. Raises TracekitError TK210 if that is not possible."""
     from tracekit.mappings.drafts.infer import draft
 
-    found = draft(without_servers(logs))
+    found = draft(without_servers(logs), about, echoes)
     if not any(isinstance(log, MemoryPath) and log.origin and log.origin.is_unwrapped for log in logs):
         return found
     comments, _, body = found.text.partition("\n\n")
@@ -91,17 +92,13 @@ def _has_draft(logs: Sequence[Path], *, of_calls: bool) -> bool:
     return False
 
 
-def draft_by_kind(logs: Sequence[Path]) -> Drafted:
+def draft_by_kind(logs: Sequence[Path], about: Collection[str] = ()) -> Drafted:
     """Drafts a mapping for each kind of log. A log that gets none here gets its own, or an error, when it is read."""
     if not logs:
         return Drafted({})
-    from tracekit.mappings.drafts.infer import by_kind
+    from tracekit.inputs.kinds_of_logs import Kinds
 
-    drafts: dict[Path, Draft] = {}
-    for alike in by_kind(logs):
-        with suppress(TracekitError):
-            drafts |= dict.fromkeys(alike, draft_of(alike))
-    return Drafted(drafts)
+    return Drafted(Kinds(logs, partial(draft_of, about=about)).drafts())
 
 
 def how_to_save(arguments: Sequence[str]) -> str:

@@ -9,6 +9,7 @@ from pathlib import Path
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed
 from tracekit.inputs.aligning import MAX_ZONE_HOURS, align, time_range
+from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.join import first_seqs
 from tracekit.trace.schema import NEMESIS
@@ -88,7 +89,8 @@ def _mentioned_processes(log: Trace) -> frozenset[str]:
 
 def _are_contemporary(*logs: Trace) -> bool:
     """Whether the logs declare the same claims and model, and none ends long before another begins."""
-    if len({(log.run.claims, log.run.model) for log in logs}) > 1:
+    are_drafted = all(any(account.reader == DRAFTED for account in log.accounts) for log in logs)
+    if len({(None if are_drafted else log.run.claims, log.run.model) for log in logs}) > 1:  # Drafts declare nothing.
         return False
     return _time_between(logs) < HOUR_NS
 

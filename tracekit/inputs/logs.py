@@ -41,12 +41,14 @@ class Logs:
     formats: what ``--from`` says.
     join: what ``--join`` or ``--separate`` says.
     named: the files that the user has named. Only these are drafted without ``--from infer``.
+    about: what the settings say that the logs are about; see `Settings.subjects`.
     """
 
     read: Reader
     formats: Sequence[str]
     join: bool | None
     named: Collection[str] = field(default_factory=set)
+    about: Collection[str] = ()
 
     def read_all(self, files: Mapping[str, Path]) -> tuple[Origins, dict[str, TracekitError]]:
         """Returns the logs, and the errors by path. Raises TracekitError TK3xx for a wrong setting."""
@@ -103,7 +105,7 @@ class Logs:
             logs = {paths: _logs_to_draft(files[paths], is_asked) for paths in group}
             kept = without_servers([log for some in logs.values() for log in some])
             alike = [paths for paths in group if not logs[paths] or any(log in kept for log in logs[paths])]
-            drafts = draft_by_kind(kept).drafts
+            drafts = draft_by_kind(kept, self.about).drafts
             drafts = {log: draft for log, draft in drafts.items() if is_asked or draft.checkable}
             own = {paths: {drafts[log] for log in some if log in drafts} for paths, some in logs.items()}
             for paths in alike:

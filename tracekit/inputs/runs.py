@@ -177,7 +177,8 @@ def _read_logs(
     logs: Origins = {}
     failed: dict[str, TracekitError] = {}
     for formats, alike in by_format.items():
-        some, errors = Logs(read, formats, join, files.named).read_all(alike)
+        about = {subject for path in alike for subject in config.settings(path).subjects}
+        some, errors = Logs(read, formats, join, files.named, about).read_all(alike)
         logs, failed = logs | some, failed | errors
     # Settings may declare only some logs of a run complete.
     return {log.declaring(config.settings(*own).complete, None): own for log, own in logs.items()}, failed

@@ -37,7 +37,7 @@ def of_clients(logs: Sequence[Path]) -> list[Path]:
 
     One mapping for both sorts would take what servers apply for calls, or the servers for clients.
     """
-    servers = {log: _start_of(log) for log in logs if has_server_name(log)}
+    servers = {log: start_of(log) for log in logs if has_server_name(log)}
     if not 0 < len(servers) < len(logs) or not any(re.search(REPLICATION, data) for data in servers.values()):
         return list(logs)
     return [log for log in logs if log not in servers] if all(map(_only_messages, servers.values())) else list(logs)
@@ -51,7 +51,7 @@ def is_server_log(path: Path, logs: Collection[Trace]) -> bool:
         return False
     if any(has_server_name(Path(log.path or "")) for log in histories):  # Then servers log their own calls.
         return False
-    start = _start_of(path)
+    start = start_of(path)
     if is_binary(start) or not (is_known or _mentions_a_key(start.decode("utf-8", "replace"), histories)):
         return False
     with suppress(TracekitError):
@@ -59,7 +59,8 @@ def is_server_log(path: Path, logs: Collection[Trace]) -> bool:
     return False
 
 
-def _start_of(path: Path) -> bytes:
+def start_of(path: Path) -> bytes:
+    """Returns the first megabyte of a log in UTF-8, or nothing if it cannot be read."""
     with suppress(TracekitError), open_binary(path) as stream:
         return as_utf8(read_block(stream, START, path))
     return b""

@@ -22,6 +22,8 @@ if TYPE_CHECKING:
     from tracekit.history.models.model import Model
     from tracekit.monitors.loading import MonitorSource
 
+QUEUE_MODELS = ("queue", "bag", "total-queue", "unique-ids")
+
 
 @immutable_value
 class Settings:
@@ -66,6 +68,16 @@ class Settings:
         model = self.model if isinstance(self.model, str) and names_file(self.model) else None
         code = [name for name in (*self.monitor, model) if isinstance(name, str)]
         return (*self.from_, *(split_name(name)[0] for name in code))
+
+    @property
+    def subjects(self) -> set[str]:
+        """What a draft should look for: the families of the named checks, or else what the model is about."""
+        if self.check:
+            return {pattern.partition(".")[0] for pattern in self.check}
+        if not self.model:
+            return set()
+        name = self.model.partition(":")[0] if isinstance(self.model, str) else ""
+        return {"queue"} if name in QUEUE_MODELS else {"calls", "isolation"}
 
     def validate(self) -> None:
         """Finds mistakes before any recording is read. Raises TracekitError TK3xx."""

@@ -81,7 +81,9 @@ class Guesses:
         ]
         if others:
             facts = {"mapping": self.mapping.title, RIVALS: True}
-            self.made.append(Guess(Assumed.READER, "the log's subject is the drafted one", "drafted", advice, others, **facts))
+            self.made.append(
+                Guess(Assumed.READER, "the log's subject is the drafted one", "drafted", advice, others, **facts)
+            )
 
     def _alternative(self, other: OtherReading) -> Alternative:
         delete = f"delete the line `{other.key}`"
@@ -91,7 +93,9 @@ class Guesses:
             fields = (field if "." in field or field in CORE_SUBJECTS else ANY_FIELD,)
             return Alternative(other.reading, other.evidence, advice, reverses=(verdict,), fields=fields)
         own = [source for source in self.mapping.sources if (source.target, source.only) == (other.target, other.only)]
-        changes = self._with_sources(lambda source: list(other.sources) if source in own[:1] else [source] * (source not in own))
+        changes = self._with_sources(
+            lambda source: list(other.sources) if source in own[:1] else [source] * (source not in own)
+        )
         advice = self._advice(f"set `{other.target}` to the value of `then`, and {delete}")
         reverses = (VIOLATION,) if other.only_violations else (PASS, VIOLATION)
         return replace(self.other(other.reading, other.evidence, "", **changes), declare=advice, reverses=reverses)

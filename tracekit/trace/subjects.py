@@ -12,7 +12,7 @@ from tracekit.trace.trace import Trace
 SUBJECTS = "subjects"
 """The fact of an open question that concerns only the checks of some subjects."""
 CALLS = "f"
-CORE_SUBJECTS = (CALLS, "txn", "lamport", "vclock", "message")
+CORE_SUBJECTS = (CALLS, "txn", "lamport", "vclock", "message", "peer")
 """The fields outside of any domain that bring checks of their own."""
 LINEARIZABLE = "consistency.linearizable"
 

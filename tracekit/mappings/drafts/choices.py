@@ -8,7 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import combine_codes, unique
-from tracekit.trace.guesses import ANY_FIELD, PASS, Alternative, Guess
+from tracekit.trace.guesses import PASS, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 
@@ -50,7 +50,7 @@ def _other_subject(run: Trace) -> Alternative | None:
         return None
     return Alternative(
         "the log is about more than clocks and messages", f"{shape.place} was not understood: {shape.example}",
-        "map such lines", fields=(ANY_FIELD,),
+        "map such lines", fields=shape.fields[:1],
     )  # fmt: skip
 
 

@@ -11,11 +11,11 @@ from __future__ import annotations
 import re
 from bisect import bisect
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from itertools import pairwise
 from statistics import fmean, median
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 
@@ -26,7 +26,8 @@ from tracekit.formats.values import Values
 from tracekit.formats.words import WORDS, split_words
 from tracekit.history.models.objects import COUNTING
 from tracekit.mappings.drafts.guesses import CALLS, TIMELESS, any_of, has_word, is_named, outcome_of, words
-from tracekit.mappings.drafts.log_columns import LIKE_A_PROCESS, SAMPLE, LogColumns, Strings, as_key, inline
+from tracekit.mappings.drafts.log_columns import LIKE_A_PROCESS, SAMPLE, Doubt, LogColumns, Strings, as_key, inline
+from tracekit.mappings.drafts.other_readings import other_readings
 from tracekit.mappings.events import CLIENT
 from tracekit.mappings.mapped import mapped_columns
 from tracekit.mappings.mapping import MappingFile
@@ -42,28 +43,26 @@ OBJECTS = ("lock.name", "partition.name", "commit.txn", "smr.index", "raft.term"
 """The fields by which the rules of a protocol group events."""
 
 
-class Doubt(NamedTuple):
-    """A question about the draft's line for `target`.
-
-    sort: "unsure" if a reported violation may be false, or "unread" if a violation may be missed.
-    question: a sentence, or other readings to try.
-    """
-
-    sort: str
-    target: str
-    question: str | list[dict[str, Any]]
+def with_doubts(lines: list[str], mapping: MappingFile, log: LogColumns, *, is_asked: bool) -> list[str]:
+    """Adds the questions about a draft. is_asked: whether its subject is beyond question."""
+    trial = _Trial(mapping, log, is_asked)
+    return with_questions(lines, [*trial.doubts(), *other_readings(mapping, log)])
 
 
-def with_doubts(lines: list[str], mapping: MappingFile, log: LogColumns) -> list[str]:
-    """Inserts each question above the line of the draft that it concerns."""
-    lines, trial = list(lines), _Trial(mapping, log)
+def with_questions(lines: list[str], questions: Iterable[Doubt]) -> list[str]:
+    """Inserts each question above the line of the draft that it concerns, unless one about that line is there."""
+    lines = list(lines)
     table = next(k for k, line in enumerate(lines) if line.strip("[]") in ("event", "operation"))
-    doubts = {(doubt.sort, doubt.target): doubt for doubt in trial.doubts()}
+    doubts: dict[str, Doubt] = {}
+    for doubt in questions:
+        key = f"{doubt.sort}.{as_key(doubt.target)} ="
+        if not any(line.startswith(key) for line in lines):
+            doubts.setdefault(key, doubt)
     for sort, target, question in doubts.values():
         ends = (k for k, line in enumerate([*lines, ""]) if not line or line.startswith(f"{as_key(target)} ="))
         entry = clean(question) if isinstance(question, str) else question if len(question) > 1 else question[0]
         lines.insert(next(k for k in ends if k > table), f"{sort}.{as_key(target)} = {inline(entry)}")
-    if doubts:
+    if doubts and not any(line.startswith("# Answer each") for line in lines):
         lines.insert(
             table,
             "# Answer each `unsure` or `unread` question, then delete its line. Until then, it can make a verdict "
@@ -90,8 +89,8 @@ class _Trial:
     spare: the columns of the log that the draft does not use.
     """
 
-    def __init__(self, mapping: MappingFile, log: LogColumns) -> None:
-        self.mapping, self.log = mapping, log
+    def __init__(self, mapping: MappingFile, log: LogColumns, is_asked: bool) -> None:
+        self.mapping, self.log, self.is_asked = mapping, log, is_asked
         wanted = [~log.present(None), *map(log.present, log.needed)]
         wanted += [~log.table.column(path).matching(some) for path, some in log.ignore.items()]
         kept = np.flatnonzero(np.all(wanted, axis=0))
@@ -397,6 +396,7 @@ class _Trial:
         """A log is seldom only about its clocks and the delivery of messages."""
         has_clocks = bool(self.targets & {"lamport", "vclock"})
         has_messages, subject = bool(self.where("kind", "send", "receive")), self.other_subject()
+        subject = None if self.is_asked and has_clocks else subject
         if not (has_clocks or has_messages):  # the log may still be joined with one that passes
             if subject or any(map(any_of("@basic_calls").fullmatch, self.words)):
                 yield Doubt(

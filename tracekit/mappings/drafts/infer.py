@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import csv
 import re
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import compress
 from pathlib import Path
 from typing import Any
@@ -16,6 +16,7 @@ import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import difference
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import ErrorKind, TracekitError
@@ -33,12 +34,11 @@ from tracekit.formats.text import (
 )
 from tracekit.formats.values import Values
 from tracekit.mappings.damage import are_damaged
-from tracekit.mappings.drafts.doubts import with_doubts
 from tracekit.mappings.drafts.guesses import has_word, is_named
 from tracekit.mappings.drafts.guesses import listed as word_list
 from tracekit.mappings.drafts.log_columns import LogColumns, Tables, best_of, inline
-from tracekit.mappings.drafts.meanings import tables_of
 from tracekit.mappings.drafts.shapes import JSON, columns_of, keys_of, patterns_of
+from tracekit.mappings.drafts.writer import Writer
 from tracekit.mappings.mapped import read_with
 from tracekit.mappings.mapping import UNSAVED, Layout, MappingFile, parse_mapping
 from tracekit.mappings.rows import FILE, PAIRS, PATH, Table, read_table, stem
@@ -70,6 +70,8 @@ class Draft:
     kind: what a line of the log represents, such as ``one line an operation``.
     understood, total: numbers of rows.
     checkable: whether a check can use what it maps. Only then is a file drafted without being asked.
+    topic: the log's main subject, such as ``locks``.
+    meant: for each log, how many of its rows have a meaning.
     """
 
     text: str
@@ -77,6 +79,8 @@ class Draft:
     understood: int
     total: int
     checkable: bool
+    topic: str = ""
+    meant: tuple[int, ...] = ()
 
     @property
     def mapping(self) -> MappingFile:
@@ -88,11 +92,26 @@ class Draft:
         """Whether it maps the calls of clients."""
         return any(source.target == "f" for source in self.mapping.sources)
 
+    @property
+    def has_clocks(self) -> bool:
+        """Whether it maps logical clocks."""
+        return any(source.target in ("lamport", "vclock") for source in self.mapping.sources)
 
-def draft(paths: Sequence[Path]) -> Draft:
+    def ignoring(self, patterns: Sequence[str]) -> Draft:
+        """Returns the draft with `ignore` set to some patterns."""
+        text = re.sub(r"(?m)^ignore = .*\n", "", self.text)
+        return replace(self, text=text.replace(DRAFTED, f"{DRAFTED}\nignore = {inline(list(patterns))}", 1))
+
+
+def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[str] = ()) -> Draft:
     """Returns a mapping for logs of one kind: one that ships with tracekit if it fits, or else a new one.
 
     Only the start of a large log is read.
+
+    Parameters
+    ----------
+    about: the families of the checks that the user has asked for.
+    echoes: patterns for the lines that repeat the calls in other logs.
 
     Raises
     ------
@@ -120,10 +139,12 @@ def draft(paths: Sequence[Path]) -> Draft:
                 continue
             if known.scattered or all(trace.set_aside.count * 100 < len(trace) for trace in traces):
                 return _annotate(paths, traces, f"{DRAFTED}\n\n{known.example}", f"a log for --from {known.name}")
-        tables = _draft_tables(list(logs), list(map(_without_damage, logs.values())))
+        kept = [_without_damage(_without(data, echoes)) for data in logs.values()]
+        tables = _draft_tables(list(logs), kept, about, echoes)
         body = "\n".join([*tables.lines, ""] if tables.checkable else [*tables.lines, "", NO_CHECK, ""])
         try:
-            return _annotate(paths, _read(logs, body), body, tables.kind)
+            annotated = _annotate(paths, _read(logs, body), body, tables.kind)
+            return replace(annotated, topic=tables.topic, meant=tables.meant)
         except TracekitError as error:
             raise _no_draft(paths[0], error.summary) from None
 
@@ -171,6 +192,14 @@ def _sample(data: bytes, size: int) -> bytes:
     if np.diff(offsets_of(b"\n", data), prepend=-1, append=len(data)).max() <= MAX_LINE:
         return data
     return b"\n".join(line if len(line) <= MAX_LINE or _json(line) is not None else b"" for line in data.split(b"\n"))
+
+
+def _without(data: bytes, patterns: Sequence[str]) -> bytes:
+    """Removes the lines that match one of the patterns."""
+    for pattern in patterns:
+        expression = re.compile(pattern.encode())
+        data = b"\n".join(line for line in data.split(b"\n") if not expression.search(line))
+    return data
 
 
 def _without_damage(data: bytes) -> bytes:
@@ -224,21 +253,25 @@ def _event(trace: Trace, row: int) -> str | None:
     return text or " ".join(f"{name}={value}" for name, value in fields.items() if "." in name) or None
 
 
-def _draft_tables(files: Sequence[Path], logs: Sequence[bytes]) -> Tables:
+def _draft_tables(
+    files: Sequence[Path], logs: Sequence[bytes], about: Collection[str] = (), echoes: Sequence[str] = ()
+) -> Tables:
     """Returns the mapping's tables for the first layout that a check can use, or else for the first layout."""
     beginnings = [log[: 1 << 22].decode("utf-8", "replace").splitlines() for log in logs]
     some = [line for lines in beginnings for line in lines[: None if len(logs) == 1 else SAMPLE // len(logs) + 1]]
     lines = [line for line in some if line.strip()]
     if not lines or is_binary(logs[0]):
         raise _no_draft(files[0], first_line(logs[0]))
-    drafts = (_with_layout(files, logs, written, paths) for written, paths in _layouts(files[0], lines))
-    if not (best := best_of((tables, None) for tables in drafts if tables)):
+    drafts = (_with_layout(files, logs, written, paths, about) for written, paths in _layouts(files[0], lines))
+    if not (best := best_of((writer.parts.main.tables, writer) for writer in drafts if writer)):
         raise _no_draft(files[0], shorten(lines[0]))
-    return best[0]
+    return best[1].write(echoes)
 
 
-def _with_layout(files: Sequence[Path], logs: Sequence[bytes], written: list[str], paths: list[str]) -> Tables | None:
-    """Drafts the whole mapping, assuming that the logs have this layout."""
+def _with_layout(
+    files: Sequence[Path], logs: Sequence[bytes], written: list[str], paths: list[str], about: Collection[str]
+) -> Writer | None:
+    """Finds the main subject, assuming that the logs have this layout."""
     layout = _parse_layout(written)
     if layout.kind == "csv" and not layout.columns:  # keep only the first header
         logs = [logs[0], *(log.removeprefix(logs[0].partition(b"\n")[0]) for log in logs[1:])]
@@ -253,15 +286,16 @@ def _with_layout(files: Sequence[Path], logs: Sequence[bytes], written: list[str
     table.columns[file] = Values.of(of.astype(np.int32), [stem(f) if file == FILE else str(f) for f in files])
     columns = [name for name in paths or table.names() if table.column(name).present.any()]
     table.columns |= {name: _deduplicate(table.column(name)) for name in columns}
-    tables, log = tables_of(LogColumns(table, columns, of, file, data[: 1 << 20].decode("utf-8", "replace")))
-    if log.ignore and not any(line.startswith("ignore") for line in written):
-        top.append(f"ignore = {inline(log.ignore)}    # these lines do not affect any check")
-    if log.one_recorder:
-        top.append("one_recorder = true    # the lines are in the order of their events")
-    lines = [*top, "", *written, *tables.lines, *_list_unused(log, tables)]
-    with suppress(TracekitError):  # reading the log with the draft will report it
-        lines = with_doubts(lines, parse_mapping("\n".join(lines), UNSAVED), log)
-    return replace(tables, lines=lines)
+    log = LogColumns(table, columns, of, file, data[: 1 << 20].decode("utf-8", "replace"))
+    return Writer(log, top, written, about, partial(_unmatched, data, table, layout))
+
+
+def _unmatched(data: bytes, table: Table, layout: Layout) -> list[str]:
+    """Returns the lines that are not rows, unless they may be parts of a table or of a JSON document."""
+    lines = data.decode("utf-8", "replace").split("\n")
+    if layout.kind == "text" and not layout.filters:
+        return [lines[number] for number in difference(np.arange(len(lines)), table.lines - 1) if lines[number]]
+    return [line for line in lines if re.match(r"\w", line)] if layout.kind == "jsonl" else []
 
 
 def _deduplicate(values: Values) -> Values:
@@ -270,15 +304,6 @@ def _deduplicate(values: Values) -> Values:
         return values
     encoded = values.distinct.take(pa.array(values.codes, mask=~values.present)).dictionary_encode()
     return Values(numbers_of(encoded.indices.fill_null(-1)), encoded.dictionary)
-
-
-def _list_unused(log: LogColumns, tables: Tables) -> list[str]:
-    """Lists the columns that vary but got no meaning. A key or a process among them would change the verdict."""
-    text = "\n".join(tables.lines)
-    left = [path for path in log.free() if inline(path) not in text and len(log.table.column(path).distinct) > 1]
-    seen = {path: ", ".join(shorten(value, 20) for value in log.examples(path, SHOWN)) for path in left[:8]}
-    lines = [clean(f"#   {path}: {values}") for path, values in seen.items()]
-    return ["", "# Columns that are not mapped:", *lines] if lines else []
 
 
 def _remove_absent(table: Table) -> list[str]:

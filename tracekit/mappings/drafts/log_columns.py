@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -59,12 +59,27 @@ class Tables:
     kind: what a line of the log represents, such as ``one line an operation``.
     checkable: whether the log has what a check needs to reach a verdict.
     partial: whether lines that matter were left out, which another layout may understand.
+    topic, meant: for a whole mapping, as in `Draft`.
     """
 
     kind: str
     lines: list[str]
     checkable: bool = True
     partial: bool = False
+    topic: str = ""
+    meant: tuple[int, ...] = ()
+
+
+class Doubt(NamedTuple):
+    """A question about the draft's line for `target`.
+
+    sort: "unsure" if a reported violation may be false, or "unread" if a violation may be missed.
+    question: a sentence, or other readings to try.
+    """
+
+    sort: str
+    target: str
+    question: str | list[dict[str, Any]]
 
 
 def best_of(candidates: Iterable[tuple[Tables, Other]]) -> tuple[Tables, Other] | None:
@@ -106,6 +121,12 @@ class LogColumns:
     ignore: dict[str, list[str]] = field(default_factory=dict)
     needed: set[str] = field(default_factory=set)
     one_recorder: bool = False
+
+    def select(self, rows: Bool) -> LogColumns:
+        """Returns some rows as a log of their own."""
+        table = self.table.select(rows)
+        paths = [path for path in self.paths if table.column(path).present.any()]
+        return LogColumns(table, paths, np.unique(self.log[rows], return_inverse=True)[1], self.file, self.text)
 
     def present(self, path: str | None) -> Bool:
         """Returns which rows have a value in a column."""

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import fnmatch
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
 import numpy as np
 
+from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count
 from tracekit.mappings.drafts import calls, message_readers, readers
 from tracekit.mappings.drafts import protocol_columns as protocols
@@ -23,26 +25,71 @@ from tracekit.trace.run import DEFAULTS
 
 UNREAD = 8
 """A draft shows up to this many messages that have no meaning."""
+CALLS, MESSAGES = "reads and writes", "messages and clocks"
+HISTORY = "consistency session calls"
+"""The families of a history's checks. ``calls`` and ``queue`` stand for the models of ``--model``."""
 
 
-def tables_of(log: LogColumns) -> tuple[Tables, LogColumns]:
-    """Returns the tables for the first subject that the log is about, and the columns as those tables read them."""
-    context = {word for path in log.paths for word in words(path)}
-    messages = {path: sentences_of(log.table.column(path), context) for path in log.paths if _is_message(log, path)}
-    prose = [path for path in messages if _is_prose(log, path)]
-    log.used.update(prose)
+@immutable_value
+class Subject:
+    """Something that a log may be about.
 
-    def candidates() -> Iterator[tuple[Tables, LogColumns]]:
-        for read, build in SUBJECTS:
-            for column, view in _views(log, messages, read):
-                if tables := build(view):
-                    column = column or next((path for path in prose if not tables.checkable), "")
-                    lines = _templates(column, messages[column], view) if column else []
-                    yield replace(tables, lines=lines + tables.lines), view
+    Attributes
+    ----------
+    topic: its name in messages. Subjects with the same topic are ways to read the same events.
+    families: the checks that it brings.
+    read, build: interpret its messages, and write its tables.
+    coexists: whether it is looked for in the lines that another subject leaves. Vague ones would be found in chatter.
+    """
 
-    best = best_of(candidates())
-    assert best, "the last subject fits any log"
-    return best
+    topic: str
+    families: str
+    read: Reader | None
+    build: Callable[[LogColumns], Tables | None]
+    coexists: bool = False
+
+    @property
+    def is_calls(self) -> bool:
+        """Whether it is the reads and writes of clients."""
+        return self.topic == CALLS
+
+    @property
+    def is_messages(self) -> bool:
+        """Whether it is only messages and their clocks."""
+        return self.topic == MESSAGES
+
+
+def subjects_about(families: Collection[str]) -> list[Subject]:
+    """Returns the subjects that bring checks of some families, which may be globs. If there is none, returns all."""
+    about = [one for one in SUBJECTS if any(fnmatch.filter(one.families.split(), family) for family in families)]
+    return about or list(SUBJECTS)
+
+
+class Subjects:
+    """Reads a log as one subject or another."""
+
+    def __init__(self, log: LogColumns) -> None:
+        context = {word for path in log.paths for word in words(path)}
+        paths = [path for path in log.paths if _is_message(log, path)]
+        self.messages = {path: sentences_of(log.table.column(path), context) for path in paths}
+        self.prose = [path for path in paths if _is_prose(log, path)]
+        self.log = replace(log, used={*log.used, *self.prose})
+
+    def best(self, wanted: Sequence[Subject]) -> tuple[Subject, Tables, LogColumns]:
+        """Returns the first subject that the log is about, its tables, and the columns as those tables read them."""
+        in_turn = [*wanted, *(subject for subject in SUBJECTS if subject not in wanted)]
+        best = best_of((tables, (subject, view)) for subject in in_turn for tables, view in self.readings(subject))
+        assert best, "the last subject fits any log"
+        tables, (subject, view) = best
+        return subject, tables, view
+
+    def readings(self, subject: Subject) -> Iterator[tuple[Tables, LogColumns]]:
+        """Yields the tables of a subject for each column that says something about it."""
+        for column, view in _views(self.log, self.messages, subject.read):
+            if tables := subject.build(view):
+                shown = column or next((path for path in self.prose if not tables.checkable), "")
+                lines = _templates(shown, self.messages[shown], view) if shown else []
+                yield replace(tables, lines=lines + tables.lines), view
 
 
 def _templates(column: str, sentences: list[Sentence], log: LogColumns) -> list[str]:
@@ -151,21 +198,23 @@ def _name(log: LogColumns, kind: str | None, *, raft: bool) -> list[str]:
     return log.line("name", next((path for path in columns if path != kind), None))
 
 
-SUBJECTS: tuple[tuple[Reader | None, Callable[[LogColumns], Tables | None]], ...] = (
-    (message_readers.snapshot, snapshots),
-    (readers.partition, partial(_events, protocols.partitions)),
-    (readers.statement, calls.statements),
-    (None, calls.calls),
-    (None, partial(_events, protocols.replicas)),
-    (readers.raft, partial(_events, protocols.raft)),
-    (readers.commit, partial(_events, protocols.commit)),
-    (readers.lock, partial(_events, protocols.lock)),
-    (readers.leadership, partial(_events, protocols.leadership)),
-    (None, _intervals),
-    (readers.broadcast, partial(_events, protocols.broadcasts)),
-    (readers.queue, calls.queue),
-    (readers.job, partial(_events, protocols.jobs)),
-    (readers.call, calls.calls),
-    (message_readers.message, partial(_events, _plain)),
+SUBJECTS = (
+    Subject("snapshots", "snapshot clock channel", message_readers.snapshot, snapshots),
+    Subject("queues", "partition", readers.partition, partial(_events, protocols.partitions)),
+    Subject(CALLS, "isolation", readers.statement, calls.statements),
+    Subject(CALLS, HISTORY, None, calls.calls, coexists=True),
+    Subject("replicas", "consistency", None, partial(_events, protocols.replicas)),
+    Subject("leaders", "raft smr timing clock channel", readers.raft, partial(_events, protocols.raft), coexists=True),
+    Subject(
+        "commits", "atomic-commit clock channel", readers.commit, partial(_events, protocols.commit), coexists=True
+    ),
+    Subject("locks", "lock", readers.lock, partial(_events, protocols.lock), coexists=True),
+    Subject("leaders", "lock timing", readers.leadership, partial(_events, protocols.leadership)),
+    Subject("locks", "lock", None, _intervals),
+    Subject("broadcasts", "broadcast clock channel", readers.broadcast, partial(_events, protocols.broadcasts)),
+    Subject("queues", "consistency queue", readers.queue, calls.queue),
+    Subject("queues", "lock", readers.job, partial(_events, protocols.jobs)),
+    Subject(CALLS, HISTORY, readers.call, calls.calls, coexists=True),
+    Subject(MESSAGES, "clock channel", message_readers.message, partial(_events, _plain), coexists=True),
 )
-"""The subjects of logs, most specific first, each with a reader of messages and a writer of tables."""
+"""The subjects of logs, most specific first."""

@@ -253,7 +253,9 @@ def queue(s: Sentence) -> Reading | None:
 
 def call(s: Sentence) -> Reading | None:
     """Reads calls as people print them: ``SET x 1``, ``get(x) -> 1 (3 ms)``, ``wrote 1 to x``, ``start read key=x``."""
-    verb = first(*(k for k in s.stated("@calls") if len(s.at(k).text) > 1 or s.at(k + 1).text == "("))
+    verbs = [k for k in s.stated("@calls") if len(s.at(k).text) > 1 or s.at(k + 1).text == "("]
+    labelled = [k for k in verbs if s.at(k - 1).text in ("=", ":") and s.at(k - 2).says("@f")]
+    verb = first(*labelled, *verbs)  # ``op=get`` says more than a word of prose, which may be a logger's name
     if verb is None:
         return _reply(s)
     f = next(CALLS[word] for word in reversed(s.at(verb).words) if word in CALLS)

@@ -15,6 +15,7 @@ from tracekit.mappings.drafts.guesses import any_of, has_word, is_named
 from tracekit.mappings.drafts.log_columns import SAMPLE, LogColumns, Source, Tables, assignment, inline
 from tracekit.mappings.drafts.parties import MOST, RECEIVE, SEND
 from tracekit.mappings.templates import MEANING
+from tracekit.trace.run import DEFAULTS
 
 Condition = dict[str, list[str]]
 """By column, the values that select rows, as in the option `when`."""
@@ -203,7 +204,7 @@ class _Snapshots:
                 lines += ["", "[[event]]", *exchange.process_lines(), *assignment("kind", [kind])]
                 lines += [f'name = {{ constant = "snapshot.{name}" }}', *self._fields({name: self.meanings(RECEIVE)})]
         run = exchange.run_lines(always=bool(self.broadcasts or self.meanings("broadcast")))
-        run.append(f"claims = {inline(['snapshot.chandy-lamport', *exchange.claims])}")
+        run.append(f"claims = {inline(['snapshot.chandy-lamport', *exchange.claims, DEFAULTS])}")
         if log.meant("summary").any() and not exchange.claims:
             log.ignore[MEANING] = ["summary"]
         lost = {*log.text.splitlines()} - {*log.table.texts.take(log.sample).to_pylist()} if "text" in log.paths else ()

@@ -1,0 +1,176 @@
+"""Finds what a draft leaves out although the log shows it. Such a line or field prevents a pass.
+
+It is a call, an applied entry, a vote or a clock value, or it names a transaction, index, key or request that the
+understood lines name too. Servers' lines that only repeat a client's call or its replication are exempt.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool
+from tracekit.base.words import clean, shorten
+from tracekit.formats.leftovers import mask, signs_in
+from tracekit.formats.naming import CLOCKS, naming
+from tracekit.formats.values import Values
+from tracekit.mappings.drafts.echoes import REQUEST_ID, is_client
+from tracekit.mappings.drafts.guesses import any_of, is_named
+from tracekit.mappings.drafts.log_columns import Doubt, LogColumns
+from tracekit.mappings.drafts.parts import Part
+from tracekit.trace.columns import matching
+
+MAX_SHAPES = 5000
+SIGNS = {"smr.command": "an applied entry", "raft.vote": "a vote", "f": "a call"}
+NAMES = {
+    "commit.txn": ("a transaction", "commit.decision"), "smr.index": ("an index", "smr.command"), "key": ("a key", "f"),
+}  # fmt: skip
+"""By field, what it names, and the field that a line with that name may have recorded."""
+REPLICATION = r"(?i)replicat|\bappl(?:y|ies|ied|ying)\b|\bcommit"
+
+
+def _any_word(spec: str) -> str:
+    return rf"(?i)(?:^|[^a-z])(?:{any_of(spec).pattern})(?:[^a-z]|$)"
+
+
+class Omissions:
+    """The lines of a log, and what its draft takes from each.
+
+    unmatched: the lines that are not rows, because they have another layout.
+    """
+
+    def __init__(self, log: LogColumns, parts: Sequence[Part], unmatched: Sequence[str]) -> None:
+        self.log, self.parts, self.padding = log, parts, np.zeros(len(unmatched), np.bool_)
+        self.texts = pa.concat_arrays([log.table.texts.cast(pa.string()), pa.array(unmatched, pa.string())])
+        self.left_out = ~self._padded(np.any([part.understood for part in parts], axis=0))
+
+    def doubts(self) -> Iterator[Doubt]:
+        """Yields a question for each field that may have been left out."""
+        for field, rows, what in self._suspects():
+            if rows.any():
+                example = shorten(" ".join(self.texts[int(rows.argmax())].as_py().split()), 160)
+                evidence = clean(f"the draft leaves out {what}: `{example}`")
+                yield Doubt("unread", field, [{"if": "that matters", "because": evidence}])
+
+    def _suspects(self) -> Iterator[tuple[str, Bool, str]]:
+        for field, expression in CLOCKS.items():
+            lacking = ~self._has(*CLOCKS) & ~self._meant("report", "summary")
+            yield (
+                field,
+                self._matching(lacking if field not in self._targets() else lacking & self.left_out, expression),
+                "a clock value",
+            )
+        if not self.left_out.any():
+            yield from self._spare_names()
+            return
+        suspects = self.left_out & ~self._repeats()
+        for field, rows in self._signs(suspects):
+            yield field, rows, f"what looks like {SIGNS[field]}"
+        for target, (what, field) in NAMES.items():
+            rows = suspects & ~self._has(target)
+            yield field, self._naming(rows, self._labels(target), target), f"a line that names {what} of the run"
+        yield "f", self._naming(suspects, self._requests(), "op"), "a line that names a request of the run"
+        yield from self._spare_names()
+
+    def _signs(self, rows: Bool) -> Iterator[tuple[str, Bool]]:
+        """Judges the whole text of each shape, with the labels of its fields."""
+        shapes = mask(self.texts.filter(rows)).spread(rows)
+        signs = [signs_in(shape) for shape in shapes.labels[:MAX_SHAPES]]
+        for field in SIGNS:
+            with_sign = shapes.among(
+                [shape for shape, fields in zip(shapes.labels, signs, strict=False) if field in fields]
+            )
+            with_sign &= ~self._has(field)
+            if field == "raft.vote":  # A candidate's role shows its own vote.
+                with_sign &= ~self._matching(with_sign, _any_word("@not_for_others"))
+            yield field, with_sign
+
+    def _repeats(self) -> Bool:
+        """Returns the lines in which a server only repeats a client's call, or passes it on."""
+        requests = self._requests()
+        has_id = self._matching(self.left_out, REQUEST_ID)
+        is_known = self._naming(self.left_out, requests, "op")
+        is_replication = self._matching(self.left_out, REPLICATION if "f" in self._targets() else _any_word("@talk"))
+        if "f" not in self._targets():
+            is_of_log = is_replication | self._matching(self.left_out, _any_word("@stages.received"))
+            return is_of_log & ~self._by_client() if {"raft.term", "smr.index"} & self._targets() else is_known
+        is_served = self._by(self._labels("replica.server"))
+        rows: Bool = ~self._by_client() & (is_known | ((is_replication | is_served) & ~(has_id & bool(requests))))
+        return rows
+
+    def _by_client(self) -> Bool:
+        """Returns the lines of processes that make calls, or are named like clients."""
+        writers = self._writers()
+        callers = set(writers.only(self._has("f")).labels) | set(filter(is_client, writers.labels))
+        return writers.among(callers) if len(writers.labels) > 1 else np.zeros(len(self.texts), np.bool_)
+
+    def _by(self, names: Collection[str]) -> Bool:
+        return self._writers().among(names)
+
+    def _writers(self) -> Values:
+        """Returns the process of each line, or else its file."""
+        files = self.log.table.column(self.log.file)
+        writers = (
+            self.parts[0]
+            .columns.get("process", files)
+            .or_else(files if self.log.log.any() else Values.absent(len(files)))
+        )
+        return writers.spread(self._padded(~self.log.present(None)))
+
+    def _requests(self) -> set[str]:
+        """Returns the ids of the understood calls, whether or not the draft needs them."""
+        calls = self._has("f")[: len(self.log.table)]
+        ids = Values.of_texts(pc.extract_regex(self.log.table.texts.filter(calls), REQUEST_ID).flatten()[0])
+        return set(ids.labels) - {""}
+
+    def _spare_names(self) -> Iterator[tuple[str, Bool, str]]:
+        """Finds unused columns in which an understood line names another key or transaction."""
+        for part in self.parts:
+            used = (
+                {path.partition("[")[0] for source in part.mapping.sources for path in source.paths}
+                if part.mapping
+                else set()
+            )
+            for target in NAMES.keys() & part.columns.keys():
+                own = part.columns[target]
+                names = {name for name in own.labels if not name.isdecimal()} - self._labels("process")
+                for path in part.log.paths if len(names) > 1 else ():
+                    spare = part.log.table.column(path).spread(part.drafted)
+                    if path in used or is_named(path, "client", "process") or not names.issuperset(spare.labels):
+                        continue
+                    differs = pc.not_equal(spare.texts(), own.texts()).fill_null(False).to_numpy(False)
+                    yield (
+                        NAMES[target][1],
+                        self._padded(differs),
+                        f"`{path}`, which names {NAMES[target][0]} of the run",
+                    )
+
+    def _targets(self) -> set[str]:
+        return {target for part in self.parts for target in part.columns}
+
+    def _labels(self, target: str) -> set[str]:
+        columns = ((part.columns[target], part.understood) for part in self.parts if target in part.columns)
+        return {label for values, rows in columns for label in values.only(rows).labels}
+
+    def _has(self, *targets: str) -> Bool:
+        present = [part.columns[name].present for part in self.parts for name in targets if name in part.columns]
+        return self._padded(np.any([self.log.present(None), *present], axis=0))
+
+    def _meant(self, *meanings: str) -> Bool:
+        return self._padded(self.parts[0].log.meant(*meanings))
+
+    def _padded(self, rows: Bool) -> Bool:
+        return np.append(rows, self.padding)
+
+    def _matching(self, rows: Bool, expression: str) -> Bool:
+        matches = rows.copy()
+        matches[rows] = matching(self.texts.filter(rows), expression) if rows.any() else False
+        return matches
+
+    def _naming(self, rows: Bool, names: Collection[str], role: str) -> Bool:
+        matches = rows.copy()
+        matches[rows] = naming(self.texts.filter(rows), names, role)
+        return matches
