@@ -12,6 +12,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from tracekit.base.statements import Link, Statement, Why, code_of
+from tracekit.history.empty_columns import drop_empty_columns
 from tracekit.history.models.jepsen import workload_named
 from tracekit.history.models.model import Model
 from tracekit.history.operations import Operations, operations_of
@@ -145,7 +146,8 @@ class Execution:
 
     Parameters
     ----------
-    trace: the recorded events. If the model names a transactional workload, its calls are restated as transactions.
+    trace: the recorded events. Empty columns are dropped. If the model names a transactional workload, its calls are
+        restated as transactions.
     options: the caller's settings.
 
     Attributes
@@ -162,7 +164,7 @@ class Execution:
             trace, self.options = self.excerpt.applied(trace), _with_options_of(self.excerpt, self.options)
         model = self.options.model or trace.run.model
         named = model if isinstance(model, str) else ""
-        recorded = trace
+        trace = recorded = drop_empty_columns(trace)
         if not (self.options.monitors or self.options.never or self.options.inevitable):  # these may name calls
             trace = fold_call_names(trace, model)
         self.spellings = recorded_spellings(recorded, trace)

@@ -15,10 +15,8 @@ import numpy as np
 from tracekit.base.arrays import Int64, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
-from tracekit.base.words import count
 from tracekit.checks.rules.answers import MAYBE, NO, YES
 from tracekit.checks.rules.facts import Facts
-from tracekit.checks.rules.fields import missing_fields
 from tracekit.checks.rules.gaps import ANY_PROCESS, DeclaredWhole
 from tracekit.checks.rules.past import Past
 from tracekit.checks.rules.rule import Finding, every, one, rule, together
@@ -77,14 +75,6 @@ class Broadcasts(Timeline):
                 message = self.message(own.at[k])
                 table.add(own.at[k], self.name(own.at[k]), f"no. {k + 1}", message, value=message)
         return table.picture("Messages in the order in which each process delivered them")
-
-    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
-        """Reports deliveries that do not name their message."""
-        nameless = self.delivered.at[self.delivered.message < 0]
-        why = f"{count(len(nameless), 'delivery')} without broadcast.message"
-        return missing_fields(self.execution, *needs) or tuple(
-            Statement(Why.FIELD_MISSING, f"{why} (first: {self.event(at)})") for at in nameless[:1]
-        )
 
     @cached_property
     def unrecorded(self) -> Statement | None:

@@ -18,7 +18,6 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, count, listed
 from tracekit.checks.rules.answers import MAYBE, NO, YES
 from tracekit.checks.rules.facts import Facts, first_difference
-from tracekit.checks.rules.fields import missing_fields
 from tracekit.checks.rules.gaps import ANY_PROCESS, DeclaredWhole
 from tracekit.checks.rules.rule import Finding, every, one, rule
 from tracekit.checks.rules.table import Table
@@ -77,12 +76,6 @@ class Consensus(Timeline):
                 value = self.value("consensus.value", at)
                 table.add(at, self.name(at), column, value, value=value)
         return table.picture(f"Values proposed and decided{self.instance(positions[-1])}")
-
-    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
-        """Reports decisions without a value or an instance."""
-        decided = self.named("consensus.decide")
-        missing = missing_fields(self.execution, *needs) if decided.any() else ()
-        return missing or self.partly_recorded(decided, "consensus.instance")
 
     @cached_property
     def unrecorded(self) -> Statement | None:

@@ -14,7 +14,6 @@ from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import both, count
 from tracekit.checks.rules.answers import answer
 from tracekit.checks.rules.facts import Facts, first_difference
-from tracekit.checks.rules.fields import missing_fields
 from tracekit.checks.rules.rule import Finding, every, one, rule
 from tracekit.checks.rules.table import Table
 from tracekit.checks.rules.timeline import Timeline
@@ -67,12 +66,6 @@ class Generals(Timeline):
         """The phrase `` in battle 3``; empty if there is only one."""
         return f" in battle {self.value('generals.battle', at)}" if self.present("generals.battle")[at] else ""
 
-    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
-        """Reports orders that are missing or of the wrong type."""
-        obeyed = self.named("generals.obey")
-        missing = missing_fields(self.execution, "generals.order") if obeyed.any() else ()
-        return missing or self.partly_recorded(obeyed, "generals.battle")
-
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What each general was told, by whom, and what the general did."""
         table, battles = Table(self, positions), self.values("generals.battle")
@@ -102,7 +95,7 @@ class Generals(Timeline):
         )
 
 
-@rule(Generals, "generals.agreement", "obeyed order", method="orders obeyed, by battle")
+@rule(Generals, "generals.agreement", "obeyed order", method="orders obeyed, by battle", selects=("generals.obey",))
 def agreement(g: Generals) -> Finding:
     """IC1: all loyal lieutenants obey the same order."""
 

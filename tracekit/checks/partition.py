@@ -16,16 +16,15 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
-from tracekit.base.words import count
 from tracekit.checks.rules.answers import MAYBE, NO, answer
 from tracekit.checks.rules.facts import Facts, expand_ranges, first_difference
-from tracekit.checks.rules.fields import missing_fields
 from tracekit.checks.rules.real_time import RealTime
 from tracekit.checks.rules.rule import Finding, every, one, rule
 from tracekit.checks.rules.table import Table
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
+from tracekit.vocabulary.partition import RECORDS
 
 HANDED_OVER = Statement(
     Why.AMBIGUOUS, "no consumer got it, but the one that took over the partition may have started after it on purpose"
@@ -149,16 +148,11 @@ class Partitions(Timeline):
                 table.add(at, f"{self.name(at)} {verb}", f"offset {offset[at]}", "✓" if record is None else record)
         return table.picture(f"Records of {self.value('partition.name', positions[-1])}", (f"offset {k}" for k in near))
 
-    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
-        """Reports events without a partition or an offset."""
-        nameless = self.nameless
-        why = f"{count(len(nameless), 'event')} without partition.name or partition.offset"
-        return missing_fields(self.execution, *needs) or tuple(
-            Statement(Why.FIELD_MISSING, f"{why} (first: {self.event(at)})") for at in nameless[:1]
-        )
 
-
-@rule(Partitions, "partition.one-record", "offset", "partition.name", "partition.offset", "partition.record")
+@rule(
+    Partitions, "partition.one-record", "offset", "partition.name", "partition.offset", "partition.record",
+    reads=(), selects=RECORDS,
+)  # fmt: skip
 def one_record(p: Partitions) -> Finding:
     """An offset of a partition has one record, whoever appends or receives it."""
     records = p.appended + p.delivered
@@ -180,7 +174,10 @@ def one_record(p: Partitions) -> Finding:
     )
 
 
-@rule(Partitions, "partition.durability", "acknowledged record", "partition.name", "partition.offset")
+@rule(
+    Partitions, "partition.durability", "acknowledged record", "partition.name", "partition.offset",
+    reads=("partition.group",),
+)  # fmt: skip
 def durability(p: Partitions) -> Finding:
     """No consumer skips an acknowledged record that nobody ever receives."""
     appended, got = p.appended.first("partition", "offset"), p.delivered
@@ -237,7 +234,7 @@ def _overtaken(p: Partitions, back: Int64) -> Bool:
     return refetched[back]
 
 
-@rule(Partitions, "partition.order", "delivery", "partition.name", "partition.offset")
+@rule(Partitions, "partition.order", "delivery", "partition.name", "partition.offset", reads=("partition.group",))
 def order(p: Partitions) -> Finding:
     """Between assignments, a consumer receives the records of a partition in offset order."""
     got = p.delivered
@@ -266,7 +263,7 @@ def order(p: Partitions) -> Finding:
     )
 
 
-@rule(Partitions, "partition.ownership", "delivery", "partition.name", "partition.offset")
+@rule(Partitions, "partition.ownership", "delivery", "partition.name", "partition.offset", reads=("partition.group",))
 def ownership(p: Partitions) -> Finding:
     """A consumer that gave up a partition receives nothing more from it once another of its group has it."""
     assigned = p.named("partition.assign")

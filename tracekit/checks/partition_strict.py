@@ -24,7 +24,10 @@ def _claimed(name: str) -> Callable[[Execution], bool]:
     return lambda execution: name in (execution.trace.run.claims or ())
 
 
-@rule(Partitions, "partition.contiguous", "delivery", *NEEDS, applies=_claimed("partition.contiguous"), measured=True)
+@rule(
+    Partitions, "partition.contiguous", "delivery", *NEEDS, applies=_claimed("partition.contiguous"), measured=True,
+    reads=("partition.group",),
+)  # fmt: skip
 def contiguous(p: Partitions) -> Finding:
     """Consumers read a partition from its beginning, and neither skip nor repeat a record within an assignment."""
     return together(p, "delivery", _gaps(p), _unread(p), examined=len(p.delivered))

@@ -203,7 +203,9 @@ class Machines(Timeline):
 smr_rule = partial(rule, Machines)
 
 
-@smr_rule("smr.slot-agreement", "applied command", method="commands applied, by index")
+@smr_rule(
+    "smr.slot-agreement", "applied command", method="commands applied, by index", reads=("smr.command", "smr.index"),
+)  # fmt: skip
 def slot_agreement(machines: Machines) -> Finding:
     """No two replicas apply different commands at the same index."""
     applied = machines.in_file_order(machines.steps[machines.applied])
@@ -228,7 +230,7 @@ def slot_agreement(machines: Machines) -> Finding:
     )  # fmt: skip
 
 
-@smr_rule("smr.state", "state", method="digests of states, by index")
+@smr_rule("smr.state", "state", method="digests of states, by index", reads=("smr.state",))
 def state(machines: Machines) -> Finding:
     """All replicas have the same state after the same index."""
     steps = machines.in_file_order(machines.steps)
@@ -255,7 +257,10 @@ def state(machines: Machines) -> Finding:
     )  # fmt: skip
 
 
-@smr_rule("smr.prefix", "applied command", method="each command applied, against the state before it")
+@smr_rule(
+    "smr.prefix", "applied command", method="each command applied, against the state before it",
+    reads=("smr.command", "smr.index"),
+)  # fmt: skip
 def prefix(machines: Machines) -> Finding:
     """A replica applies command i + 1 only to the state after command i."""
     chosen = np.flatnonzero(machines.applied & (machines.index_before >= 0))
@@ -290,7 +295,10 @@ def _line_before(name: str, index: int, last: int) -> str:
     return f"{name} {'restarts from' if index <= last else 'installs'} the state after command {index - 1}"
 
 
-@smr_rule("smr.exactly-once", "applied request", method="each executed request against its replica's state")
+@smr_rule(
+    "smr.exactly-once", "applied request", method="each executed request against its replica's state",
+    reads=("smr.command", "smr.index"),
+)  # fmt: skip
 def exactly_once(machines: Machines) -> Finding:
     """A replica never executes a client request that its state already contains."""
     steps = machines.steps

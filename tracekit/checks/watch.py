@@ -17,6 +17,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.rules.facts import Facts, Groups
+from tracekit.checks.rules.incomplete import Scope, why_incomplete
 from tracekit.checks.rules.rule import Finding, never, one, rule
 from tracekit.checks.rules.table import Table
 from tracekit.checks.rules.timeline import Timeline
@@ -26,6 +27,7 @@ from tracekit.trace.schema import Kind
 
 WRITES = ("write", "put", "append", "cas")
 NEEDS = ("watch.key", "watch.revision")
+EVENTS = ("watch.event",)
 
 
 @immutable
@@ -130,16 +132,6 @@ class Watches(Timeline):
         window = self.changes[slice(*np.searchsorted(self.changes.revision, [done[0], done.max()], "right"))]
         return window[(low <= window.key) & (window.key < high)]
 
-    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
-        """Reports events without a key or a revision."""
-        absent = {"watch.key": ~self.present("watch.key"), "watch.revision": self.numbers("watch.revision") < 0}
-        first = {name: np.flatnonzero(self.named("watch.event") & absent[name])[:1] for name in needs}
-        return tuple(
-            Statement(Why.FIELD_MISSING, f"{name} is missing at {self.event(at)}")
-            for name in needs
-            for at in first[name]
-        )
-
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What each client saw around a missed revision, or else what the watch reported, in order."""
         if "missed" not in facts:
@@ -161,7 +153,10 @@ class Watches(Timeline):
         return table.picture(f"What the watch of {self.name(positions[-1])} reported, in order")
 
 
-@rule(Watches, "watch.unique", "watch event", *NEEDS, method="events by watch, revision and key")
+@rule(
+    Watches, "watch.unique", "watch event", *NEEDS, method="events by watch, revision and key",
+    reads=("watch.id",), selects=EVENTS,
+)  # fmt: skip
 def unique(w: Watches) -> Finding:
     """A watch reports a change at most once."""
 
@@ -177,7 +172,10 @@ def unique(w: Watches) -> Finding:
     return one("at", per=["watch", "revision", "key"], of=w.events, describe=describe, examined=len(w.events))
 
 
-@rule(Watches, "watch.ordered", "watch event", "watch.revision", method="each event against all earlier steps")
+@rule(
+    Watches, "watch.ordered", "watch event", "watch.revision", method="each event against all earlier steps",
+    reads=("watch.id",),
+)  # fmt: skip
 def ordered(w: Watches) -> Finding:
     """A watch never goes back before an event, a progress notification, or the revision that it started from."""
     late = [(watch, step) for watch in w.watches for step in np.flatnonzero(watch.goes_back)[:1]]
@@ -202,7 +200,10 @@ def _has_responses(execution: Execution) -> bool:
     return "watch.response" in execution.trace
 
 
-@rule(Watches, "watch.atomic", "watch event", *NEEDS, applies=_has_responses, method="responses by watch and revision")
+@rule(
+    Watches, "watch.atomic", "watch event", *NEEDS, applies=_has_responses, method="responses by watch and revision",
+    reads=("watch.id", "watch.response"), selects=EVENTS,
+)  # fmt: skip
 def atomic(w: Watches) -> Finding:
     """A watch reports all changes of one revision in one response."""
     response = w.numbers("watch.response")
@@ -229,7 +230,10 @@ def _has_keys(execution: Execution) -> bool:
     return "watch.key" in execution.trace and len(execution.derive(Watches).with_creations[0]) > 0
 
 
-@rule(Watches, "watch.filter", "watch event", "watch.key", applies=_has_keys, method="events against their watch")
+@rule(
+    Watches, "watch.filter", "watch event", "watch.key", applies=_has_keys, method="events against their watch",
+    reads=("watch.id", "watch.revision"), selects=("watch.create", *EVENTS),
+)  # fmt: skip
 def own_keys(w: Watches) -> Finding:
     """A watch reports only the keys that it watches."""
     events, created = w.with_creations
@@ -250,7 +254,10 @@ def own_keys(w: Watches) -> Finding:
     return never(events[foreign], describe, examined=len(events))
 
 
-@rule(Watches, "watch.complete", "watch", *NEEDS, method="each watch against acknowledged writes and other watches")
+@rule(
+    Watches, "watch.complete", "watch", *NEEDS, method="each watch against acknowledged writes and other watches",
+    reads=("watch.id",),
+)  # fmt: skip
 def complete(w: Watches) -> Finding:
     """A watch that has moved past a revision has reported its changes."""
     gaps, unknown = [], []
@@ -275,7 +282,7 @@ def complete(w: Watches) -> Finding:
             facts={"process": name, "key": key, "revision": revision, "missed": more + 1},
         )
 
-    unreadable = w.unreadable(*NEEDS)
+    unreadable = why_incomplete(w.execution, Scope("watch", NEEDS, EVENTS))
     doubt = unreadable[0].reworded("; ".join(unreadable)) if unreadable else None
     return Finding(
         len(w.watches) - len(unknown),

@@ -12,7 +12,7 @@ from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.rules.rule import Finding, never, rule
-from tracekit.checks.watch import Changes, Watches
+from tracekit.checks.watch import EVENTS, NEEDS, Changes, Watches
 from tracekit.execution import Execution
 from tracekit.history.canonical import json_text
 from tracekit.results import Violation
@@ -102,7 +102,10 @@ def _has_types(execution: Execution) -> bool:
     return "watch.type" in execution.trace
 
 
-@rule(Contents, "watch.content", "watch event", applies=_has_types, method="events against writes")
+@rule(
+    Contents, "watch.content", "watch event", applies=_has_types, method="events against writes",
+    reads=(*NEEDS, "watch.type", "watch.value"), selects=EVENTS,
+)  # fmt: skip
 def content(w: Contents) -> Finding:
     """An event reports the change that was made at its revision."""
     events, known = w.versions(w.events[w.present("watch.type")[w.events.at]]), w.versions(w.changes)
@@ -168,7 +171,10 @@ def _previous_changes(w: Contents) -> tuple[Versions, Bool]:
     return Versions(at, events.key, revision, value), direct
 
 
-@rule(Contents, "watch.previous", "watch event", applies=_has_previous, method="events against earlier changes")
+@rule(
+    Contents, "watch.previous", "watch event", applies=_has_previous, method="events against earlier changes",
+    reads=(*NEEDS, "watch.type", "watch.value", "watch.created", "watch.previous_*"), selects=EVENTS,
+)  # fmt: skip
 def previous(w: Contents) -> Finding:
     """An event is right about whether its key existed, and about the key's previous value and revision."""
     events = w.events

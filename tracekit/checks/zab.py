@@ -18,6 +18,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, listed
 from tracekit.checks.rules.facts import Facts, first_difference
+from tracekit.checks.rules.incomplete import Scope, why_incomplete
 from tracekit.checks.rules.rule import Finding, never, one, rule
 from tracekit.checks.rules.table import Table
 from tracekit.checks.rules.timeline import Timeline
@@ -74,11 +75,6 @@ class Zab(Timeline):
         np.maximum.at(newest, self.process[at], self.numbers("zab.zxid")[at])
         return newest
 
-    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
-        """Reports transactions without a zxid."""
-        vague = np.flatnonzero(self.named("zab.log") & (self.numbers("zab.zxid") < 0) & ("zab.zxid" in needs))
-        return tuple(Statement(Why.FIELD_MISSING, f"zab.zxid is missing at {self.event(at)}") for at in vague[:1])
-
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What every server has at the zxids in question."""
         table, log = Table(self, positions), self.logged
@@ -100,7 +96,7 @@ class Zab(Timeline):
 
 @rule(
     Zab, "zab.one-leader", "election", "zab.epoch", method="leaders by epoch",
-    applies=lambda execution: "zab.lead" in execution.trace.names,
+    applies=lambda execution: "zab.lead" in execution.trace.names, reads=(),
 )  # fmt: skip
 def one_leader(zab: Zab) -> Finding:
     """At most one leader is established for an epoch."""
@@ -156,7 +152,7 @@ def same_transaction(zab: Zab) -> Finding:
     )
 
 
-@log_rule("zab.log-order", "transaction", "zab.zxid", method="adjacent entries in each log")
+@log_rule("zab.log-order", "transaction", "zab.zxid", method="adjacent entries in each log", reads=())
 def log_order(zab: Zab) -> Finding:
     """A server accepts proposals in the order of their zxids."""
     falls = zab.links[zab.links.zxid < zab.links.previous]
@@ -173,7 +169,10 @@ def log_order(zab: Zab) -> Finding:
     return never(falls, describe, examined=len(zab.logged))
 
 
-@log_rule("zab.same-history", "transaction", "zab.zxid", method="the predecessor of each zxid, after the last snapshot")
+@log_rule(
+    "zab.same-history", "transaction", "zab.zxid", method="the predecessor of each zxid, after the last snapshot",
+    reads=(),
+)  # fmt: skip
 def same_history(zab: Zab) -> Finding:
     """Servers that replay a transaction replay the same one before it."""
     links = zab.links[zab.links.previous < zab.links.zxid]
@@ -201,7 +200,7 @@ def same_history(zab: Zab) -> Finding:
         per=["zxid"],
         of=links[sure],
         describe=describe,
-        doubt=next(iter(zab.unreadable("zab.zxid")), None),
+        doubt=next(iter(why_incomplete(zab.execution, Scope("zab", ("zab.zxid",)))), None),
         examined=int((np.diff(groups.bounds) > 1).sum()) - len(unsure),
         undecided=unsure.at,
         why=Statement(

@@ -10,6 +10,7 @@ from typing import Any
 
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.expected import Expected, name_with
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
@@ -17,6 +18,11 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     verb = {"broadcast.broadcast": "broadcasts", "broadcast.deliver": "delivers"}.get(name)
     return f"{verb} {fields.get('broadcast.message', 'a message')}" if verb else name.removeprefix("broadcast.")
 
+
+EXPECTED = (
+    Expected(("broadcast.message",), ("broadcast.deliver",), always=True),
+    name_with("broadcast.message"),
+)
 
 VOCABULARY = Vocabulary(
     domain="broadcast",
@@ -33,4 +39,5 @@ VOCABULARY = Vocabulary(
         "broadcast.deliver": "A process delivers a message to its application.",
     },
     describe=describe,
+    expected=EXPECTED,
 )  # fmt: skip

@@ -13,6 +13,7 @@ from typing import Any
 
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.expected import SORT, Expected
 
 FIELDS = (
     Field("commit.txn", Type.TEXT_OR_INT, "The transaction that the event is about."),
@@ -137,10 +138,17 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "commit.outcome": lambda f: _sent(f, f"the outcome {f.get('commit.message_decision', '?')}"),
 }
 
+EXPECTED = (
+    # The other events of a decision may repeat one that the process has reached already.
+    Expected(("commit.decision",), ("commit.decide",), always=True),
+    Expected(("commit.vote",), ("commit.vote_request", "commit.vote"), like=SORT),
+)
+
 VOCABULARY = Vocabulary(
     domain="commit",
     summary="Atomic commitment: votes, pre-commits, decisions, termination and recovery",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    expected=EXPECTED,
 )

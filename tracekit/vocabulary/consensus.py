@@ -7,6 +7,7 @@ from typing import Any
 
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.expected import SORT, Expected, name_with
 
 FIELDS = (
     Field("consensus.instance", Type.INT, "The consensus instance. If absent, there is only one."),
@@ -52,10 +53,17 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     return f"{way} {fields.get('peer', '?')}: {what}, round {fields['consensus.message_round']}{where}"
 
 
+EXPECTED = (
+    Expected(("consensus.value",), ("consensus.decide",), always=True),
+    Expected(("consensus.instance",), ("consensus.decide",), like=SORT),
+    name_with("consensus.value"),
+)
+
 VOCABULARY = Vocabulary(
     domain="consensus",
     summary="Binary consensus in rounds: inputs, estimates, decisions",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    expected=EXPECTED,
 )

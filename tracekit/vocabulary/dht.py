@@ -10,6 +10,7 @@ from typing import Any
 
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.expected import Expected, name_with
 
 FIELDS = (
     Field(
@@ -98,10 +99,20 @@ def _state(field: Mapping[str, Any]) -> str:
     return f"{node} is on the ring" + (f": {', '.join(links)}" if links else "")
 
 
+EXPECTED = (
+    Expected(("dht.key",), ("dht.put", "dht.store", "dht.drop"), always=True),
+    Expected(("dht.node",), ("dht.state",), always=True),
+    Expected(("dht.call",), ("dht.lookup", "dht.found")),
+    Expected(("dht.call",), ("dht.rebalance",)),
+    Expected(("dht.position",), ("dht.store",), having=("dht.call",)),
+    name_with("dht.node", "dht.key", "dht.call", "dht.owner"),
+)
+
 VOCABULARY = Vocabulary(
     domain="dht",
     summary="Distributed hash tables: nodes on a ring, lookups, and replicas of keys",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    expected=EXPECTED,
 )

@@ -8,6 +8,7 @@ from typing import Any
 
 from tracekit.base.immutable import immutable_value
 from tracekit.trace.schema import Field
+from tracekit.vocabulary.expected import SORT, Expected, name_with
 
 
 @immutable_value
@@ -39,6 +40,7 @@ class Vocabulary:
     describe: describes an event in a few words, given its name and fields: ``leads term 4``.
     phase: the number that its processes advance together, if any.
     progress: the field that says how far a process has got in a log.
+    expected: the fields that its events must have. All others are optional. See `expectations` for the default.
     """
 
     domain: str
@@ -48,3 +50,11 @@ class Vocabulary:
     describe: Callable[[str, Mapping[str, Any]], str] = field(default=lambda name, fields: name)
     phase: Phase | None = None
     progress: str = ""
+    expected: tuple[Expected, ...] | None = None
+
+    def expectations(self) -> tuple[Expected, ...]:
+        """`expected`, or by default that an event has a name, and every field that another event of its sort has."""
+        if self.expected is not None:
+            return self.expected
+        names = tuple(field.name for field in self.fields)
+        return Expected(names, (f"{self.domain}.*",), like=SORT), name_with(*names)

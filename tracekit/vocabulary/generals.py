@@ -10,6 +10,7 @@ from typing import Any
 
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.expected import Expected, name_with
 
 FIELDS = (
     Field("generals.battle", Type.TEXT_OR_INT, "The instance of the agreement problem. If absent, there is only one."),
@@ -47,10 +48,17 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     return words[name] + where if name in words else name.removeprefix("generals.")
 
 
+EXPECTED = (
+    Expected(("generals.order",), ("generals.command", "generals.obey"), always=True),
+    Expected(("generals.battle",), ("generals.command", "generals.obey")),
+    name_with("generals.order"),
+)
+
 VOCABULARY = Vocabulary(
     domain="generals",
     summary="Byzantine generals: orders given, relayed and obeyed",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    expected=EXPECTED,
 )

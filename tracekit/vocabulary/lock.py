@@ -19,6 +19,7 @@ from typing import Any
 
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.expected import Expected, name_with
 
 FIELDS = (
     Field("lock.name", Type.TEXT, "The lock that the event is about. If absent, there is only one lock."),
@@ -191,10 +192,17 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "lock.restart": lambda f: "restarts",
 }
 
+EXPECTED = (
+    # An extension is matched with an expiry by these fields.
+    Expected(("lock.name", "lock.holder", "lock.token"), ("lock.extend", "lock.expire")),
+    name_with("lock.name", "lock.holder", "lock.token", "lock.timestamp"),
+)
+
 VOCABULARY = Vocabulary(
     domain="lock",
     summary="Locks: grants, leases, fencing tokens",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    expected=EXPECTED,
 )

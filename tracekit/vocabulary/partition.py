@@ -10,6 +10,7 @@ from typing import Any
 
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.expected import SORT, Expected, name_with
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
@@ -25,6 +26,17 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
         "partition.revoke": f"gives up {partition}",
     }.get(name, name.removeprefix("partition."))
 
+
+RECORDS = ("partition.append", "partition.deliver")
+ASSIGNMENTS = ("partition.assign", "partition.revoke")
+EXPECTED = (
+    Expected(("partition.name",), (*RECORDS, *ASSIGNMENTS), always=True),
+    Expected(("partition.offset",), RECORDS, always=True),
+    Expected(("partition.record",), (*RECORDS, "partition.reject")),
+    Expected(("partition.name",), ("partition.reject",)),
+    Expected(("partition.group",), ("partition.deliver", *ASSIGNMENTS), like=("process", *SORT)),
+    name_with("partition.name", "partition.offset", "partition.record"),
+)
 
 VOCABULARY = Vocabulary(
     domain="partition",
@@ -56,4 +68,5 @@ VOCABULARY = Vocabulary(
         "partition.deliver": "A consumer receives a record.",
     },
     describe=describe,
+    expected=EXPECTED,
 )  # fmt: skip

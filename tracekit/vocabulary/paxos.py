@@ -12,6 +12,7 @@ from typing import Any
 
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.expected import SORT, Expected, name_with
 
 FIELDS = (
     Field(
@@ -135,10 +136,23 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "paxos.missed": lambda f: _sent(f, "chosen values"),
 }
 
+EXPECTED = (
+    Expected(
+        ("paxos.ballot",),
+        ("paxos.start_ballot", "paxos.prepare", "paxos.promise", "paxos.accept", "paxos.accepted"),
+        like=SORT,
+    ),
+    Expected(("paxos.value", "paxos.instance"), ("paxos.accept", "paxos.accepted", "paxos.learn"), like=SORT),
+    Expected(("paxos.accepted_value",), having=("paxos.accepted_ballot",)),
+    Expected(("paxos.accepted_ballot",), having=("paxos.accepted_value",)),
+    name_with("paxos.ballot", "paxos.value"),
+)
+
 VOCABULARY = Vocabulary(
     domain="paxos",
     summary="Paxos: ballots, promises, acceptances, chosen values",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    expected=EXPECTED,
 )

@@ -11,6 +11,7 @@ from typing import Any
 
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.expected import Expected, name_with
 
 FIELDS = (
     Field("pbft.view", Type.INT, "The view that the event is about, or that the replica enters or wants to enter."),
@@ -117,10 +118,17 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "pbft.install_state": lambda f: f"installs the state after sequence {f.get('smr.index', '?')}",
 }
 
+EXPECTED = (
+    Expected(("pbft.sequence",), ("pbft.checkpoint", "pbft.stable_checkpoint"), always=True),
+    Expected(("pbft.state",), ("pbft.checkpoint",)),
+    name_with("pbft.sequence", "pbft.digest", "pbft.state"),
+)
+
 VOCABULARY = Vocabulary(
     domain="pbft",
     summary="PBFT: requests ordered by replicas, some of which are Byzantine",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    expected=EXPECTED,
 )

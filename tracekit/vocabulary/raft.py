@@ -13,6 +13,7 @@ from typing import Any
 from tracekit.base.words import count
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Phase, Vocabulary
+from tracekit.vocabulary.expected import SORT, Expected
 
 FIELDS = (
     Field("raft.term", Type.INT, "Current term after the event."),
@@ -258,6 +259,22 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "raft.client_response": lambda f: _sent(f, "answer"),
 }
 
+EXPECTED = (
+    # Most fields are state, which is unchanged where it is absent. These say what the event itself did.
+    Expected(("raft.log_from",), having=("raft.entry_terms", "raft.entry_digests"), always=True),
+    Expected(("raft.log_from",), ("raft.propose", "raft.change_configuration"), like=SORT),
+    Expected(("raft.entry_terms",), having=("raft.log_from",)),
+    Expected(("raft.entry_digests",), having=("raft.entry_terms",)),
+    Expected(("raft.entry_configurations",), ("raft.change_configuration",)),
+    Expected(("raft.commit",), ("raft.commit",), always=True),
+    Expected(("raft.apply_index",), ("raft.apply",)),
+    Expected(("raft.apply_index",), having=("raft.apply_term", "raft.apply_digest"), always=True),
+    Expected(("raft.apply_term",), having=("raft.apply_index",)),
+    Expected(("raft.snapshot_index",), ("raft.take_snapshot",), always=True),
+    Expected(("raft.snapshot_index",), having=("raft.snapshot_term", "raft.snapshot_digest"), always=True),
+    Expected(("raft.snapshot_term", "raft.snapshot_digest"), having=("raft.snapshot_index",), like=SORT),
+)
+
 VOCABULARY = Vocabulary(
     domain="raft",
     summary="Raft consensus: elections, log replication, commitment",
@@ -266,4 +283,5 @@ VOCABULARY = Vocabulary(
     describe=describe,
     phase=Phase("raft.term", "term", role="raft.role", leader="leader"),
     progress="raft.commit",
+    expected=EXPECTED,
 )

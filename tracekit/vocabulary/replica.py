@@ -7,6 +7,7 @@ from typing import Any
 
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.expected import name_with
 
 FIELDS = (
     Field(
@@ -46,10 +47,13 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     return name.removeprefix("replica.").replace("_", " ")
 
 
+EXPECTED = (name_with("replica.update", "replica.digest"),)
+
 VOCABULARY = Vocabulary(
     domain="replica",
     summary="Replicas: delivered updates, state digests, and the replica that served a client",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    expected=EXPECTED,
 )

@@ -11,6 +11,7 @@ from typing import Any
 
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.expected import SORT, Expected
 
 FIELDS = (
     Field(
@@ -80,6 +81,14 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "smr.client_response": lambda f: _sent(f, "response"),
 }
 
+EXPECTED = (
+    # States may be recorded only now and then, and a command without a request is a no-op.
+    Expected(("smr.command", "smr.index"), ("smr.apply",), always=True),
+    Expected(("smr.command",), ("*",), having=("smr.index",), like=SORT),
+    Expected(("smr.index",), ("smr.restart", "smr.install"), like=SORT),
+    Expected(("smr.state",), ("smr.checkpoint",)),
+)
+
 VOCABULARY = Vocabulary(
     domain="smr",
     summary="Replicated state machines: commands applied, states after them",
@@ -87,4 +96,5 @@ VOCABULARY = Vocabulary(
     events=EVENTS,
     describe=describe,
     progress="smr.index",
+    expected=EXPECTED,
 )

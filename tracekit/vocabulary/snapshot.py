@@ -12,6 +12,7 @@ from typing import Any
 from tracekit.base.words import count
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.expected import name_with
 
 FIELDS = (
     Field(
@@ -105,10 +106,13 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "snapshot.count": lambda f: _sent(f, "the number of white messages"),
 }
 
+EXPECTED = (name_with("snapshot.id"),)
+
 VOCABULARY = Vocabulary(
     domain="snapshot",
     summary="Distributed snapshots: recorded states, markers, colors, channel states",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    expected=EXPECTED,
 )

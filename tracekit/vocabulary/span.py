@@ -58,4 +58,5 @@ VOCABULARY = Vocabulary(
         "span.receive": "A span receives another message, as in a consumer's batch.",
     },
     describe=describe,
+    expected=(),  # Spans differ in their attributes, and the checks of requests only measure.
 )  # fmt: skip

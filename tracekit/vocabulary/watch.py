@@ -7,6 +7,7 @@ from typing import Any
 
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.expected import SORT, Expected, name_with
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
@@ -21,6 +22,18 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
         return f"sees {key} {change} at revision {'?' if revision is None else revision}"
     return f"is told that it is up to date at revision {revision}" if name == "watch.progress" else name
 
+
+EXPECTED = (
+    Expected(("watch.key", "watch.revision"), ("watch.event",), always=True),
+    Expected(("watch.revision",), ("watch.progress",), always=True),
+    Expected(("watch.key",), ("watch.create",)),
+    Expected(("watch.response", "watch.type"), ("watch.event",)),
+    Expected(("watch.value", "watch.created"), ("watch.event",), unless=("watch.type", "delete")),
+    Expected(("watch.previous_value",), having=("watch.previous_revision",)),
+    Expected(("watch.previous_revision",), having=("watch.previous_value",)),
+    Expected(("watch.id",), ("watch.*",), like=("process", *SORT)),
+    name_with("watch.key", "watch.revision"),
+)
 
 VOCABULARY = Vocabulary(
     domain="watch",
@@ -48,4 +61,5 @@ VOCABULARY = Vocabulary(
         "watch.progress": "The store says that the watch has reported every change up to a revision (a bookmark).",
     },
     describe=describe,
+    expected=EXPECTED,
 )  # fmt: skip

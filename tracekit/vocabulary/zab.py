@@ -7,6 +7,7 @@ from typing import Any
 
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Phase, Vocabulary
+from tracekit.vocabulary.expected import Expected, name_with
 
 PHRASES = {
     "zab.start": "starts",
@@ -36,6 +37,12 @@ def describe_transaction(fields: Mapping[str, Any]) -> str:
     return " ".join(str(fields[field]) for field in ("zab.operation", "zab.path") if fields.get(field))
 
 
+EXPECTED = (
+    Expected(("zab.zxid",), ("zab.log",), always=True),
+    Expected(("zab.digest",), ("zab.log",)),
+    name_with("zab.zxid", "zab.epoch"),
+)
+
 VOCABULARY = Vocabulary(
     domain="zab",
     summary="Zab (ZooKeeper): leaders of epochs, and the transactions that servers keep on disk",
@@ -64,4 +71,5 @@ VOCABULARY = Vocabulary(
     },
     describe=describe,
     phase=Phase("zab.epoch", "epoch", role="zab.role", leader="leader"),
+    expected=EXPECTED,
 )

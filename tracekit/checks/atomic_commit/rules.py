@@ -40,13 +40,15 @@ commit_rule = partial(rule, Transactions, domain="commit")
 # 7.3: each process has one of two votes, yes or no, and can reach one of two decisions, commit or abort
 
 
-@commit_rule("atomic-commit.one-vote", "vote", method="votes by transaction and process")
+@commit_rule("atomic-commit.one-vote", "vote", method="votes by transaction and process", reads=("commit.vote",))
 def one_vote(transactions: Transactions) -> Finding:
     """Each process has exactly one vote."""
     return _never_changed(transactions, VOTE, "vote-changed", "voted", "A process may vote only once.")
 
 
-@commit_rule("atomic-commit.agreement", "decided transaction", method="decisions by transaction")
+@commit_rule(
+    "atomic-commit.agreement", "decided transaction", method="decisions by transaction", reads=("commit.decision",),
+)  # fmt: skip
 def agreement(transactions: Transactions) -> Finding:
     """AC1: all processes that reach a decision reach the same one."""
     decided = transactions.done[DECISION].per("txn")
@@ -77,7 +79,9 @@ def agreement(transactions: Transactions) -> Finding:
     return compared(finding, decided, decided.facts.process, "transaction")
 
 
-@commit_rule("atomic-commit.irrevocable", "decision", method="decisions by transaction and process")
+@commit_rule(
+    "atomic-commit.irrevocable", "decision", method="decisions by transaction and process", reads=("commit.decision",),
+)  # fmt: skip
 def irrevocable(transactions: Transactions) -> Finding:
     """AC2: a process cannot reverse its decision after it has reached one."""
     return _never_changed(transactions, DECISION, "decision-reversed", "decided", "A decision is final.")
@@ -195,7 +199,10 @@ def _why_unclear(transactions: Transactions, members: Members, act: Act) -> Stat
     return Statement(Why.EVENTS_MISSING, f"the {act.noun} of {name} may be missing from the log")
 
 
-@commit_rule("atomic-commit.commit-when-possible", "decided transaction", method="votes received before aborts")
+@commit_rule(
+    "atomic-commit.commit-when-possible", "decided transaction", method="votes received before aborts",
+    reads=("commit.*", "message"),
+)  # fmt: skip
 def commit_when_possible(transactions: Transactions) -> Finding:
     """AC4: if there are no failures and all processes voted yes, the decision is commit."""
     decisions, votes = transactions.done[DECISION], transactions.done[VOTE]
@@ -394,7 +401,7 @@ def _three_phases(execution: Execution) -> bool:
     return ever or not execution.trace.names.isdisjoint(("commit.pre_commit", "commit.pre_commit_ack"))
 
 
-@commit_rule("atomic-commit.pre-commit", "committed transaction", applies=_three_phases)
+@commit_rule("atomic-commit.pre-commit", "committed transaction", applies=_three_phases, reads=("commit.decision",))
 def pre_commit(transactions: Transactions) -> Finding:
     """No process commits before every operational participant is committable."""
     decisions = transactions.done[DECISION]

@@ -176,8 +176,6 @@ class Transactions(Timeline):
         for act in () if reasons else acts:
             missing = not len(self.done[act]) and not self.trace.names.isdisjoint(act.events)
             reasons += self._read[act][1] or (missing_fields(self.execution, act.field) if missing else ())
-        if DECISION in acts and not reasons:  # Its other events need not bring a decision.
-            return self.partly_recorded(self.named("commit.decide"), DECISION.field)
         return reasons
 
     def reports(self, act: Act, txns: Int64) -> Reports:

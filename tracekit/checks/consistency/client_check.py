@@ -12,11 +12,14 @@ from tracekit.checks.consistency.corrected_clocks import judge_with_corrected_cl
 from tracekit.checks.consistency.doubts import allow_for_gaps
 from tracekit.checks.consistency.history import transactional
 from tracekit.checks.rules.check import check
+from tracekit.checks.rules.incomplete import Scope, account_for_events
 from tracekit.execution import Execution, Interrupted, Options
 from tracekit.results import CheckResult, Verdict
 
 if TYPE_CHECKING:
     from tracekit.checks.rules.check import CheckFunction
+
+CALLS = Scope("history", reads=("op",))
 
 
 def client_check(
@@ -37,7 +40,7 @@ def client_check(
             result = _judge(function, execution, options)
             if result.verdict is Verdict.UNKNOWN and has_code(result.reasons, Why.CLOCKS_DIFFER):
                 result = judge_with_corrected_clocks(execution, options, result, partial(_judge, function))
-            return add_caveats(execution, result)
+            return account_for_events(execution, CALLS, add_caveats(execution, result))
 
         return check(name, applies=fits, **more)(judge)
 

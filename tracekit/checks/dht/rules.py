@@ -45,7 +45,10 @@ def on_the_way(nodes: Stays, start: Int64, end: Int64) -> tuple[Int64, Int64]:
 # A position belongs to the first node at or after it (Karger et al. 1997; Stoica et al. 2003, IV-B)
 
 
-@dht_rule("dht.lookup", "lookup", "dht.position", "dht.owner", applies=occurs("dht.found"))
+@dht_rule(
+    "dht.lookup", "lookup", "dht.position", "dht.owner", applies=occurs("dht.found"),
+    reads=("dht.node", "dht.call", "index"), selects=("dht.state", "dht.lookup", "dht.found"),
+)  # fmt: skip
 def lookup(ring: Ring) -> Finding:
     """A lookup finds the successor of its position, counting each node as it was at some time during the lookup."""
     calls, nodes, gone = ring.lookups, ring.inside, ring.outside
@@ -92,7 +95,7 @@ def lookup(ring: Ring) -> Finding:
 # The ring is one cycle in the order of positions (Zave 2017, "ideal state")
 
 
-@dht_rule("dht.ring", "node", "dht.node", "dht.successor", applies=occurs("dht.state"))
+@dht_rule("dht.ring", "node", "dht.node", "dht.successor", applies=occurs("dht.state"), selects=("dht.state",))
 def one_ring(ring: Ring) -> Finding:
     """Once the ring is settled, every node's successor is the next node."""
     nodes, final = ring.members, ring.final
@@ -129,7 +132,7 @@ def one_ring(ring: Ring) -> Finding:
 # Copies are at the nodes that follow a key (Stoica et al. 2003, IV-E), on different hosts (DeCandia et al. 2007, 4.3)
 
 
-@dht_rule("dht.replication", "key", "dht.key", "dht.replicas", applies=occurs("dht.put"))
+@dht_rule("dht.replication", "key", "dht.key", "dht.replicas", applies=occurs("dht.put"), reads=("dht.node",))
 def replication(ring: Ring) -> Finding:
     """Once the ring is settled, every key has its copies, or one on every host if there are fewer."""
     on_ring = ring.held[isin(ring.held.process, ring.hosts)]
@@ -166,7 +169,7 @@ def _count_copies(copies: Copies, keys: Facts) -> Int64:
     return np.bincount(keys.join(copies, "key")[0], minlength=len(keys))
 
 
-@dht_rule("dht.durability", "key", "dht.key", applies=occurs("dht.put"))
+@dht_rule("dht.durability", "key", "dht.key", applies=occurs("dht.put"), reads=())
 def durability(ring: Ring) -> Finding:
     """No acknowledged key is lost if fewer of its hosts fail between two rebalancings than it has copies."""
     gone = ring.puts[~ring.puts.among(ring.held, "key")]
@@ -238,7 +241,10 @@ TAIL_PROBABILITY = 1e-6
 """The probability that even hashing moves more keys than the stated bound."""
 
 
-@dht_rule("dht.movement", "moved copy", applies=occurs("dht.rebalance"))
+@dht_rule(
+    "dht.movement", "moved copy", applies=occurs("dht.rebalance"),
+    reads=("dht.*", "index"), selects=("dht.state", "dht.rebalance", "dht.store"),
+)  # fmt: skip
 def movement(ring: Ring) -> Finding:
     """Copies move only to hosts where their keys belong."""
     nodes, replicas = ring.inside, int(ring.puts.replicas.max(initial=-1))

@@ -43,7 +43,9 @@ def skew_note(facts: Mapping[str, int]) -> str:
 # Who holds a lock (Dijkstra 1965; Lamport 1978)
 
 
-@lock_rule("lock.mutual-exclusion", "grant", applies=lambda e: occurs("lock.grant", "lock.keep")(e) or acquires(e))
+@lock_rule(
+    "lock.mutual-exclusion", "grant", applies=lambda e: occurs("lock.grant", "lock.keep")(e) or acquires(e), reads=(),
+)  # fmt: skip
 def mutual_exclusion(locks: Locks) -> Finding:
     """Lamport 1978, condition I: a process that was granted the resource releases it before another is granted it."""
     holdings = locks.execution.derive(decided)
@@ -77,7 +79,7 @@ def mutual_exclusion(locks: Locks) -> Finding:
 
 @lock_rule(
     "lock.owner-release", "release", method="each release against the grants of its lock",
-    applies=lambda e: occurs("lock.release")(e) or releases(e),
+    applies=lambda e: occurs("lock.release")(e) or releases(e), reads=(),
 )  # fmt: skip
 def owner_release(locks: Locks) -> Finding:
     """Only its holder releases a lock."""
@@ -240,7 +242,7 @@ def _number_grants(holdings: Holdings, name: str) -> tuple[_Numbered, Int64, Ans
 
 @lock_rule(
     "lock.timestamp-order", "grant", "lock.timestamp", method="largest timestamp granted before each grant",
-    applies=lambda e: occurs("lock.grant")(e) and "lock.timestamp" in e.trace,
+    applies=lambda e: occurs("lock.grant")(e) and "lock.timestamp" in e.trace, reads=(),
 )  # fmt: skip
 def timestamp_order(locks: Locks) -> Finding:
     """Lamport 1978, condition II: requests are granted in the order in which they were made."""
@@ -277,7 +279,7 @@ def timestamp_order(locks: Locks) -> Finding:
 
 @lock_rule(
     "lock.fencing", "token", "lock.token", method="largest token so far, at each resource and over all grants",
-    applies=lambda e: occurs("lock.accept")(e) or (occurs("lock.grant")(e) and "lock.token" in e.trace),
+    applies=lambda e: occurs("lock.accept")(e) or (occurs("lock.grant")(e) and "lock.token" in e.trace), reads=(),
 )  # fmt: skip
 def fencing(locks: Locks) -> Finding:
     """Kleppmann 2016: tokens increase with every grant, and a resource rejects writes with older ones."""

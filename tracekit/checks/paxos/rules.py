@@ -31,7 +31,10 @@ CASES_PER_BLOCK = 50_000
 # 2.1 The problem
 
 
-@paxos_rule("paxos.validity", "value", method="values by instance, against those submitted")
+@paxos_rule(
+    "paxos.validity", "value", method="values by instance, against those submitted",
+    reads=("paxos.value", "paxos.accepted_value", "paxos.instance"),
+)  # fmt: skip
 def validity(paxos: Paxos) -> Finding:
     """Every value that is proposed, accepted or learned was submitted for its instance."""
     submitted, used = paxos.submitted, paxos.values_used
@@ -91,7 +94,7 @@ def _proposers(paxos: Paxos) -> Bool:
     return paxos.any_of(paxos.begun.process, paxos.requests.process, paxos.peer[answered])
 
 
-@paxos_rule("paxos.agreement", "instance")
+@paxos_rule("paxos.agreement", "instance", selects=("paxos.accept", "paxos.accepted", "paxos.learn"))
 def agreement(paxos: Paxos) -> Finding:
     """In one instance, no two different values are chosen or learned."""
     group, votes, learned = paxos.acceptors, paxos.acceptances, paxos.learned
@@ -157,7 +160,10 @@ class _Act(PaxosSteps):
     accepts: Bool
 
 
-@paxos_rule("paxos.promise-monotonic", "acceptor step", method="each step against the highest promise before it")
+@paxos_rule(
+    "paxos.promise-monotonic", "acceptor step", method="each step against the highest promise before it",
+    reads=("paxos.ballot", "paxos.accepted_ballot", "paxos.instance"),
+)  # fmt: skip
 def promise_monotonic(paxos: Paxos) -> Finding:
     """An acceptor's promise never decreases, even across a restart, and it accepts nothing below it."""
     promises, acts = paxos.own(paxos.promises).by("at"), _acts(paxos)

@@ -30,7 +30,7 @@ UNRECORDED_RECEIPTS = Statement(
 # 2 and 3: what the system tolerates
 
 
-@pbft_rule("pbft.resilience", "replica", measured=True)
+@pbft_rule("pbft.resilience", "replica", measured=True, reads=())
 def resilience(p: Pbft) -> Finding:
     """At most f of n replicas are faulty, and n is at least 3f + 1."""
     last = np.append(p.first[1:], True)[: len(p.rows)] & p.kind(Kind.CRASH)
@@ -62,7 +62,7 @@ def resilience(p: Pbft) -> Finding:
     )  # fmt: skip
 
 
-@pbft_rule("pbft.agreement", "executed request", method="what honest replicas executed, by sequence number")
+@pbft_rule("pbft.agreement", "executed request", method="what honest replicas executed, by sequence number", reads=())
 def agreement(p: Pbft) -> Finding:
     """Honest replicas execute the same request at a sequence number."""
     groups = p.executed.per("process", "view", "sequence")
@@ -98,7 +98,9 @@ def agreement(p: Pbft) -> Finding:
 # 4.1 The client
 
 
-@pbft_rule("pbft.validity", "executed request", method="what honest replicas executed, against what clients sent")
+@pbft_rule(
+    "pbft.validity", "executed request", method="what honest replicas executed, against what clients sent", reads=(),
+)  # fmt: skip
 def validity(p: Pbft) -> Finding:
     """Honest replicas execute only requests that a client has sent."""
     executed = p.executed.first("process", "sequence", "digest")
@@ -149,8 +151,9 @@ def _request_would_show(p: Pbft, executed: Messages, client: Int64) -> Bool:
 
 
 @pbft_rule(
-    "pbft.equivocation", "signed message", measured=True, method="messages by signer, phase, view and sequence number"
-)
+    "pbft.equivocation", "signed message", measured=True, method="messages by signer, phase, view and sequence number",
+    reads=(),
+)  # fmt: skip
 def equivocation(p: Pbft) -> Finding:
     """An honest replica never signs two different messages for one phase, view and sequence number."""
     pairs = p.contradictions
@@ -182,7 +185,10 @@ def equivocation(p: Pbft) -> Finding:
     )
 
 
-@pbft_rule("pbft.prepared-certificate", "commit", method="pre-prepares and prepares before each first commit message")
+@pbft_rule(
+    "pbft.prepared-certificate", "commit", method="pre-prepares and prepares before each first commit message",
+    reads=(),
+)  # fmt: skip
 def prepared_certificate(p: Pbft) -> Finding:
     """An honest replica sends a commit only with a pre-prepare and matching prepares of a quorum."""
     claims = p.commits[(p.commits.process == p.commits.signer) & p.honest[p.commits.signer]]
@@ -271,7 +277,7 @@ def _witness(p: Pbft, claim: Messages, votes: Messages, excluded: int = NOT_KNOW
     return [p.names[code] for code in dict.fromkeys(mine.signer.tolist())], mine.at[~again][:8]
 
 
-@pbft_rule("pbft.committed-certificate", "executed request", method="commits before each request executed")
+@pbft_rule("pbft.committed-certificate", "executed request", method="commits before each request executed", reads=())
 def committed_certificate(p: Pbft) -> Finding:
     """An honest replica executes a request only with matching commits of a quorum."""
     claims = p.executed.first("process", *MATCH)
@@ -342,8 +348,6 @@ def checkpoint(p: Pbft) -> Finding:
             Statement(Why.FIELD_MISSING, "the signers of its proof are not recorded (pbft.signers)"),
             certain=np.full(len(stable), True),
         ),
-        reasons=p.partly_recorded(p.named("pbft.checkpoint", "pbft.stable_checkpoint"), "pbft.sequence")
-        or p.partly_recorded(p.named("pbft.checkpoint"), "pbft.state"),
         rests_on=p.rests_on,
     )
 

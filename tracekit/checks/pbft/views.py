@@ -20,7 +20,7 @@ UNRECORDED_START = Statement(
 )
 
 
-@rule(Pbft, "pbft.view-change", "new view", method="each new view against the requests prepared before it")
+@rule(Pbft, "pbft.view-change", "new view", method="each new view against the requests prepared before it", reads=())
 def view_change(p: Pbft) -> Finding:
     """A new view keeps, for every number above the stable checkpoint, what was prepared in the highest view."""
     views = _new_views(p)

@@ -1,7 +1,8 @@
 """Turns a rule into a check. The rule only says which cases break it and how to describe one.
 
 A rule is a function from its family's view of a trace (usually a `Timeline`) to a `Finding`. This file handles what all
-rules share: missing fields, skipped rows, gaps in `seq`, undecided cases, and how many violations to describe.
+rules share: missing fields, events that lack one, skipped rows, gaps in `seq`, undecided cases, and how many violations
+to describe.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from tracekit.checks.rules.check import check
 from tracekit.checks.rules.facts import Facts, Groups
 from tracekit.checks.rules.fields import ORDER_FIELDS, domain_occurs, missing_fields
 from tracekit.checks.rules.gaps import Gaps
+from tracekit.checks.rules.incomplete import Scope, account_for_events
 from tracekit.checks.rules.witness import clock_at
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Violation
@@ -221,6 +223,8 @@ def rule(
     declaration: str = "",
     decides: Callable[[Execution], bool] = lambda execution: False,
     columns: tuple[str, ...] = (),
+    reads: Sequence[str] | None = None,
+    selects: Sequence[str] = (),
 ) -> Callable[[Callable[[ViewT], Finding]], Callable[[Execution, Options], CheckResult]]:
     """Registers a rule as a check. ``docs/reference/checks/FAMILY.md`` explains what it means.
 
@@ -237,8 +241,12 @@ def rule(
     declared: whether the run declares the bound or guarantee that a measured check judges. If not, it only measures.
     declaration: the setting that declares it.
     decides: whether a measured check that needs no declaration is required in this run.
+    reads, selects: an event that lacks a field keeps the rule from passing. These narrow that to some fields besides
+        `needs`, and to events with some names. By default, all events count, and all `fields` or all of the domain's.
     """
     prefix = domain or name.partition(".")[0]
+    all_fields = fields or (f"{prefix}.*",)
+    scope = Scope(prefix, (*needs, *(all_fields if reads is None else reads)), tuple(selects))
 
     def matters(field: str) -> bool:
         return field in fields if fields else field.startswith(f"{prefix}.") or field in ORDER_FIELDS
@@ -252,7 +260,8 @@ def rule(
                 remark, remarkable = finding.remark, finding.remarkable
                 return CheckResult(applicable=False, facts=finding.facts, remark=remark, remarkable=remarkable)
             explained = _allow_for_gaps(execution, finding, matters, prefix, allows_for_missing)
-            return _result(family, finding, explained, finding.unit or unit, needs, method)
+            result = _result(family, finding, explained, finding.unit or unit, needs, method)
+            return account_for_events(execution, scope, result)
 
         def only_measures(execution: Execution) -> bool:
             return declared is not None and not declared(execution)

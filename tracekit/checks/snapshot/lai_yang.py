@@ -27,7 +27,10 @@ def _applies(execution: Execution) -> bool:
     return bool(execution.trace.names & {RECORD, CHANNEL_STATE}) and "snapshot.color" in execution.trace
 
 
-@rule(Snapshots, "snapshot.lai-yang", "snapshot", method="rule by rule", applies=_applies)
+@rule(
+    Snapshots, "snapshot.lai-yang", "snapshot", method="rule by rule", applies=_applies,
+    reads=("snapshot.*", "message"),
+)  # fmt: skip
 def lai_yang(s: Snapshots) -> Finding:
     """Snapshots with colored messages follow the algorithm's rules, and record a state the system can have been in."""
     snapshots = np.append(s.notes["sender_recorded"].snapshot, s.notes["channel_recorded"].snapshot)

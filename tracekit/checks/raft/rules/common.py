@@ -17,6 +17,7 @@ from tracekit.execution import Execution
 
 MEMBERS_CHANGE = occurs(("raft.entry_configurations",), "raft.change_configuration")
 TERM, ROLE, VOTE, COMMIT, LOG = "raft.term", "raft.role", "raft.vote", "raft.commit", "raft.log_from"
+ENTRIES, DIGESTS = (LOG, "raft.entry_terms"), "raft.entry_digests"
 ELECTION_RULES = ("raft.election-safety", "raft.one-vote-per-term", "raft.term-monotonic")
 """The rules that terms, roles and votes are enough to decide."""
 OTHER_CHANGES = Statement(

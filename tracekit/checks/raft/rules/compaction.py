@@ -24,6 +24,7 @@ from tracekit.results import Violation
     "raft.snapshot-safety", "snapshot", "raft.snapshot_index", COMMIT,
     applies=occurs(("raft.snapshot_index",), "raft.take_snapshot"),
     method="each snapshot against the commit indexes before it, committed entries and other snapshots",
+    reads=("raft.snapshot_*", "raft.apply_index", "raft.apply_term"),
 )  # fmt: skip
 def snapshot_safety(raft: Raft) -> Finding:
     """7: a snapshot replaces committed entries; Figure 13, receiver rules 6 to 8."""

@@ -23,7 +23,7 @@ from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
 
-@raft_rule("raft.term-monotonic", "term", TERM, method="recorded terms in program order")
+@raft_rule("raft.term-monotonic", "term", TERM, method="recorded terms in program order", reads=())
 def term_monotonic(raft: Raft) -> Finding:
     """Figure 2: currentTerm increases monotonically."""
     term = raft.numbers(TERM)
@@ -44,7 +44,7 @@ def term_monotonic(raft: Raft) -> Finding:
     return Finding(len(unique(term[term >= 0])) if compared else 0, fell, describe, lambda: fell, locate=np.array)
 
 
-@raft_rule("raft.election-safety", "election", TERM, ROLE, method="leaders by term")
+@raft_rule("raft.election-safety", "election", TERM, ROLE, method="leaders by term", reads=())
 def election_safety(raft: Raft) -> Finding:
     """5.2: at most one leader can be elected in a given term."""
 
@@ -78,7 +78,7 @@ def election_safety(raft: Raft) -> Finding:
     )
 
 
-@raft_rule("raft.one-vote-per-term", "vote", VOTE, method="votes by voter and term")
+@raft_rule("raft.one-vote-per-term", "vote", VOTE, method="votes by voter and term", reads=())
 def one_vote_per_term(raft: Raft) -> Finding:
     """5.2: each server votes for at most one candidate in a given term. A candidate votes for itself."""
     (own, unclear), received = raft.own_votes, raft.received_votes
@@ -116,7 +116,7 @@ def one_vote_per_term(raft: Raft) -> Finding:
     )  # fmt: skip
 
 
-@raft_rule("raft.leader-quorum", "election", ROLE, VOTE)
+@raft_rule("raft.leader-quorum", "election", ROLE, VOTE, reads=())
 def leader_quorum(raft: Raft) -> Finding:
     """5.2: a candidate wins an election if it receives votes from a majority of the servers for the same term."""
     won = raft.leaders[raft.leaders.won].by("term")

@@ -11,7 +11,9 @@ from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.members import Configuration
 from tracekit.checks.raft.rules.common import (
     COMMIT,
+    ENTRIES,
     MEMBERS_CHANGE,
+    ROLE,
     raft_rule,
 )
 from tracekit.checks.raft.view import Raft
@@ -46,7 +48,7 @@ UNSAFE_CHANGES = {
 
 @raft_rule(
     "raft.configuration-change", "change", "raft.entry_configurations", COMMIT, applies=MEMBERS_CHANGE,
-    method="each configuration that a leader appends against the one before it in its log",
+    method="each configuration that a leader appends against the one before it in its log", reads=(ROLE, *ENTRIES),
 )  # fmt: skip
 def configuration_change(raft: Raft) -> Finding:
     """6: the old and the new majority must not decide independently. Thesis 4.1: one change at a time."""
@@ -95,7 +97,10 @@ def _classify_change(old: Configuration, new: Configuration) -> Change:
     return (Change.NONE, Change.SINGLE, Change.APART)[min(len({*old.voters} ^ {*new.voters}), 2)]
 
 
-@raft_rule("raft.configuration-in-use", "decision", "raft.entry_configurations", "raft.voters", applies=MEMBERS_CHANGE)
+@raft_rule(
+    "raft.configuration-in-use", "decision", "raft.entry_configurations", "raft.voters", applies=MEMBERS_CHANGE,
+    reads=(ROLE, *ENTRIES),
+)  # fmt: skip
 def configuration_in_use(raft: Raft) -> Finding:
     """6: a server always uses the latest configuration in its log, regardless of whether the entry is committed."""
     voters, late = raft.voters, raft.voters.late

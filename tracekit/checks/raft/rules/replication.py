@@ -12,6 +12,8 @@ from tracekit.base.words import both, count, listed
 from tracekit.checks.raft.logs import SHORT, Entries
 from tracekit.checks.raft.rules.common import (
     COMMIT,
+    DIGESTS,
+    ENTRIES,
     LOG,
     OTHER_CHANGES,
     ROLE,
@@ -26,7 +28,9 @@ from tracekit.checks.rules.rule import Finding, every, one
 from tracekit.results import Violation
 
 
-@raft_rule("raft.leader-append-only", "log entry", ROLE, LOG, method="log changes while leading")
+@raft_rule(
+    "raft.leader-append-only", "log entry", ROLE, LOG, method="log changes while leading", reads=(*ENTRIES, DIGESTS),
+)  # fmt: skip
 def leader_append_only(raft: Raft) -> Finding:
     """5.3: a leader never overwrites or deletes entries in its log; it only appends new entries."""
     logs, changes = raft.logs, raft.logs.changes[raft.logs.still_leads[raft.logs.changes.at]]
@@ -65,7 +69,9 @@ def leader_append_only(raft: Raft) -> Finding:
     )
 
 
-@raft_rule("raft.truncate-on-conflict", "log change", LOG, method="removed entries against their replacements")
+@raft_rule(
+    "raft.truncate-on-conflict", "log change", LOG, method="removed entries against their replacements", reads=ENTRIES,
+)  # fmt: skip
 def truncate_on_conflict(raft: Raft) -> Finding:
     """Figure 2, AppendEntries, receiver 3: if an existing entry conflicts with a new one (same index but different
     terms), delete the existing entry and all that follow it."""
@@ -97,7 +103,7 @@ def truncate_on_conflict(raft: Raft) -> Finding:
 
 @raft_rule(
     "raft.log-matching", "log entry", LOG, "raft.entry_terms",
-    method="one command and one predecessor for each index and term, over all logs ever held",
+    method="one command and one predecessor for each index and term, over all logs ever held", reads=ENTRIES,
 )  # fmt: skip
 def log_matching(raft: Raft) -> Finding:
     """5.3: if two entries in different logs have the same index and term, then they store the same command, and the
@@ -135,7 +141,7 @@ def log_matching(raft: Raft) -> Finding:
     return replace(finding, certain=proven, examined=finding.examined if several_logs or len(finding.broken) else 0)
 
 
-@raft_rule("raft.commit-index-monotonic", "commit", COMMIT, method="recorded commit indexes in program order")
+@raft_rule("raft.commit-index-monotonic", "commit", COMMIT, method="recorded commit indexes in program order", reads=())
 def commit_index_monotonic(raft: Raft) -> Finding:
     """Figure 2: commitIndex increases monotonically; it is volatile."""
     old, new = raft.before(raft.commit), raft.commit
@@ -168,7 +174,10 @@ def commit_index_monotonic(raft: Raft) -> Finding:
     )
 
 
-@raft_rule("raft.commit-stability", "log entry", COMMIT, LOG, method="log changes against the previous commit index")
+@raft_rule(
+    "raft.commit-stability", "log entry", COMMIT, LOG, method="log changes against the previous commit index",
+    reads=(*ENTRIES, DIGESTS),
+)  # fmt: skip
 def commit_stability(raft: Raft) -> Finding:
     """5.3: committed entries are durable."""
     logs, changes = raft.logs, raft.logs.changes
@@ -199,7 +208,7 @@ def commit_stability(raft: Raft) -> Finding:
     )  # fmt: skip
 
 
-@raft_rule("raft.commit-quorum", "commit", ROLE, COMMIT, LOG)
+@raft_rule("raft.commit-quorum", "commit", ROLE, COMMIT, LOG, reads=ENTRIES)
 def commit_quorum(raft: Raft) -> Finding:
     """5.3: a log entry is committed once the leader that created it has replicated it on a majority of the servers."""
     commits = raft.logs.commits

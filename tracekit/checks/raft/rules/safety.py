@@ -10,6 +10,7 @@ from tracekit.base.words import both, listed
 from tracekit.checks.raft.damage import damage_of
 from tracekit.checks.raft.rules.common import (
     COMMIT,
+    ENTRIES,
     LOG,
     ROLE,
     VOTE,
@@ -26,7 +27,7 @@ from tracekit.checks.rules.rule import Finding, every, one
 from tracekit.results import Violation
 
 
-@raft_rule("raft.vote-up-to-date", "vote", VOTE, method="last term, then last index, at each vote")
+@raft_rule("raft.vote-up-to-date", "vote", VOTE, method="last term, then last index, at each vote", reads=ENTRIES)
 def vote_up_to_date(raft: Raft) -> Finding:
     """5.4.1: the voter denies its vote if its own log is more up-to-date than that of the candidate."""
     votes = raft.votes[(raft.votes.candidate != raft.votes.voter) & raft.votes.cast].by("term")
@@ -68,7 +69,7 @@ def vote_up_to_date(raft: Raft) -> Finding:
 
 @raft_rule(
     "raft.commit-current-term", "commit", ROLE, COMMIT, LOG,
-    method="term of the entry at each new commit index of a leader",
+    method="term of the entry at each new commit index of a leader", reads=ENTRIES,
 )  # fmt: skip
 def commit_current_term(raft: Raft) -> Finding:
     """5.4.2: only log entries from the leader's current term are committed by counting replicas."""
@@ -112,7 +113,7 @@ def commit_current_term(raft: Raft) -> Finding:
 
 @raft_rule(
     "raft.leader-completeness", "term", COMMIT, LOG,
-    method="committed logs by term against each leader's first log",
+    method="committed logs by term against each leader's first log", reads=(ROLE, *ENTRIES),
 )  # fmt: skip
 def leader_completeness(raft: Raft) -> Finding:
     """5.4: if an entry is committed in a term, it is present in the logs of the leaders of all higher terms."""
@@ -155,7 +156,7 @@ def leader_completeness(raft: Raft) -> Finding:
     )
 
 
-@raft_rule("raft.state-machine-safety", "applied entry", COMMIT, LOG)
+@raft_rule("raft.state-machine-safety", "applied entry", COMMIT, LOG, reads=(*ENTRIES, "raft.apply_index"))
 def state_machine_safety(raft: Raft) -> Finding:
     """5.4.3: if a server has applied a log entry at a given index, no other server ever applies another one there."""
     applied = is_recorded(raft.execution, "raft.apply_index")

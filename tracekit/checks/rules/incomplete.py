@@ -1,0 +1,182 @@
+"""Finds the events that lack a field which they must have. Such an event keeps a check that reads it from passing.
+
+A rule cannot compare what is not recorded, so it passes over these events. `account_for_events` is applied to the
+result of every rule, which therefore need not report them. The vocabulary says which fields each event must have.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from fnmatch import fnmatchcase
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, combine_codes, isin
+from tracekit.base.immutable import immutable_value
+from tracekit.base.statements import Statement, Why, code_of
+from tracekit.checks.rules.fields import missing_fields
+from tracekit.checks.rules.gaps import whole_run
+from tracekit.execution import Execution
+from tracekit.results import CheckResult
+from tracekit.trace.columns import Column, ListColumn
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+from tracekit.vocabulary import domain_fields, vocabularies
+from tracekit.vocabulary.expected import OF_EVERY_DOMAIN, Expected
+
+
+@immutable_value
+class Scope:
+    """What a check looks at.
+
+    Attributes
+    ----------
+    domain: the prefix of its events and fields.
+    reads: its fields, or globs. The names of the domain's events always count.
+    selects: the names of its events. If empty, all events.
+    """
+
+    domain: str
+    reads: tuple[str, ...]
+    selects: tuple[str, ...] = ()
+
+    def expectations(self) -> Iterator[tuple[Expected, str]]:
+        """Each field that is read, with each statement about who must have it."""
+        vocabulary = vocabularies().get(self.domain)
+        own = vocabulary.expectations() if vocabulary else ()
+        for expected in (*own, *OF_EVERY_DOMAIN):
+            for field in expected.fields:
+                if any(fnmatchcase(field, glob) for glob in ("name", *self.reads)):
+                    yield expected, field
+
+
+def account_for_events(execution: Execution, scope: Scope, result: CheckResult) -> CheckResult:
+    """Adds a reason for each field that an event in the scope lacks. Violations stand."""
+    reasons = [reason for reason in why_incomplete(execution, scope) if reason not in result.reasons]
+    if not reasons:
+        return result
+    # Events without their fields are the true reason why nothing was examined.
+    others = [reason for reason in result.reasons if code_of(reason) is not Why.NOTHING_EXAMINED]
+    return replace(result, reasons=(*others, *reasons))
+
+
+def why_incomplete(execution: Execution, scope: Scope) -> tuple[Statement, ...]:
+    """For each field that some event in the scope lacks, a reason that names the first such event.
+
+    A part of a large run also asks the run's sample, since its cut may have left the event out for lack of that field.
+    """
+    reasons: dict[str, Statement] = {}
+    for run in dict.fromkeys((whole_run(execution), execution)):
+        for expected, field in scope.expectations():
+            rows = run.derive(IncompleteEvents).lacking(expected, field)
+            rows = _in_scope(run, scope, rows)
+            if len(rows) and field not in reasons:
+                reasons[field] = _describe(run, field, int(rows[0]))
+    return tuple(reasons.values())
+
+
+def _in_scope(execution: Execution, scope: Scope, rows: Int64) -> Int64:
+    trace = execution.trace
+    if len(rows) and scope.selects:
+        is_nameless = ~_has(trace, "name")[rows]
+        rows = rows[trace.named(*scope.selects)[rows] | is_nameless]
+    if execution.deferred is not None:
+        # Another window judges these rows, and may have removed fields from them.
+        rows = rows[~execution.deferred[rows]]
+    return rows
+
+
+def _describe(execution: Execution, field: str, row: int) -> Statement:
+    trace = execution.trace
+    if field in domain_fields() and (unrecorded := missing_fields(execution, field)):
+        return unrecorded[0]
+    column, source = trace.get(field), trace.source(row)
+    problem = "negative" if column is not None and column.at(row) is not None else "missing"
+    where = f" ({source})" if source else ""
+    return Statement(Why.FIELD_MISSING, f"{field} is {problem} at {trace.event(row)}{where}")
+
+
+class IncompleteEvents:
+    """The events of a run that lack a field. Get it with ``execution.derive(IncompleteEvents)``."""
+
+    def __init__(self, execution: Execution) -> None:
+        self.trace = execution.trace
+        self._lacking: dict[tuple[Expected, str], Int64] = {}
+
+    def lacking(self, expected: Expected, field: str) -> Int64:
+        """The rows of the events that must have a field and do not, in ascending order. O(n), once."""
+        if (expected, field) not in self._lacking:
+            self._lacking[expected, field] = self._find(expected, field)
+        return self._lacking[expected, field]
+
+    def _find(self, expected: Expected, field: str) -> Int64:
+        trace, nothing = self.trace, np.empty(0, np.int64)
+        if field not in trace and not expected.always:
+            return nothing
+        has_field = _has(trace, field)
+        if has_field.all():
+            return nothing
+        selected = _select(trace, expected)
+        rows = np.flatnonzero(selected & ~has_field)
+        rows = rows[_is_judged(trace, rows)]
+        if expected.always or not len(rows):
+            return rows
+        if not expected.like:
+            return rows if (selected & has_field).any() else nothing
+        return rows[_resembles(trace, rows, np.flatnonzero(has_field), expected.like)]
+
+
+def _has(trace: Trace, field: str) -> Bool:
+    """Which events have a value. Rules take a negative number in a domain's field for a missing one."""
+    column = trace.columns.get(field)
+    if column is None:
+        return np.zeros(len(trace), np.bool_)
+    is_number = isinstance(column, Column) and column.texts is None
+    declared = domain_fields().get(field)
+    if is_number and declared is not None and declared.type == "int64":
+        return column.present & (column.values >= 0)
+    return column.present
+
+
+def _select(trace: Trace, expected: Expected) -> Bool:
+    """The events that an expectation is about."""
+    selected = trace.is_kind(*expected.kinds) if expected.kinds else np.ones(len(trace), np.bool_)
+    if expected.events:
+        names = [name for name in trace.names if any(fnmatchcase(name, glob) for glob in expected.events)]
+        selected &= trace.named(*names)
+    if expected.having:
+        selected &= _has_any(trace, expected.having)
+    if expected.unless:
+        field, value = expected.unless
+        column = trace.get(field)
+        if column is not None and column.texts is not None:
+            selected &= ~(column.present & (column.values == column.code(value)))
+    return selected
+
+
+def _has_any(trace: Trace, fields: Sequence[str]) -> Bool:
+    has_one = np.zeros(len(trace), np.bool_)
+    for field in trace.columns.keys() & fields:
+        column = trace.columns[field]
+        has_one |= np.diff(column.offsets) > 0 if isinstance(column, ListColumn) else _has(trace, field)
+    return has_one
+
+
+def _is_judged(trace: Trace, rows: Int64) -> Bool:
+    """Rules bind neither faults nor Byzantine processes."""
+    is_judged: Bool = trace.kind[rows] != Kind.FAULT
+    if len(rows):
+        byzantine = [trace.process_code(name) for name in trace.whole.byzantine]
+        is_judged &= ~isin(trace.process[rows], byzantine)
+    return is_judged
+
+
+def _resembles(trace: Trace, rows: Int64, others: Int64, like: Sequence[str]) -> Bool:
+    """Which of the rows agree with one of the others in these of name, kind and process."""
+    names = trace.get("name")
+    columns = {"process": trace.process, "kind": trace.kind, **({"name": names.values} if names else {})}
+    both = np.concatenate([rows, others])
+    keys = [columns[name][both].astype(np.int64) for name in like if name in columns]
+    codes = combine_codes(*keys) if keys else np.zeros(len(both), np.int64)
+    return isin(codes[: len(rows)], codes[len(rows) :])
