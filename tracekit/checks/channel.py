@@ -102,7 +102,7 @@ class Channels(RowView):
 channel_rule = partial(rule, Channels, applies=messages_recorded, allows_for_missing=True)
 
 
-@channel_rule("channel.delivery", "message", fields=("message", "peer"), reads=())
+@channel_rule("channel.delivery", "message", fields=("message", "peer"))
 def delivery(c: Channels) -> Finding:
     """Every received message was sent, by the stated sender to the stated receiver, with the same contents."""
     messages, reliable = c.messages, bool(c.trace.run.channels.get("reliable"))

@@ -13,6 +13,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text, plain
+from tracekit.history.empty_columns import spell_out_nil
 from tracekit.trace.assemble import assemble
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import from_arrow, numbers_of
@@ -98,7 +99,8 @@ def trace_of_operations(columns: Mapping[str, Values]) -> Trace:
         "key": key_texts(columns["key"]).take(op),
         "value": pa.concat_arrays([argument, answer]).take(rows),
     }
-    return assemble({name: from_arrow(array) for name, array in events.items()}, at="history", path="history")
+    trace = assemble({name: from_arrow(array) for name, array in events.items()}, at="history", path="history")
+    return spell_out_nil(trace)
 
 
 def key_texts(keys: Values) -> pa.Array:

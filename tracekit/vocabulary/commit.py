@@ -141,7 +141,7 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
 EXPECTED = (
     # The other events of a decision may repeat one that the process has reached already.
     Expected(("commit.decision",), ("commit.decide",), always=True),
-    Expected(("commit.vote",), ("commit.vote_request", "commit.vote"), like=SORT),
+    Expected(("commit.vote",), ("commit.vote",), like=SORT),
 )
 
 VOCABULARY = Vocabulary(

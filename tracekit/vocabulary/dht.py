@@ -103,7 +103,8 @@ EXPECTED = (
     Expected(("dht.key",), ("dht.put", "dht.store", "dht.drop"), always=True),
     Expected(("dht.node",), ("dht.state",), always=True),
     Expected(("dht.call",), ("dht.lookup", "dht.found")),
-    Expected(("dht.call",), ("dht.rebalance",)),
+    Expected(("dht.call",), ("dht.rebalance",), always=True),
+    Expected(("index",), ("dht.*",)),
     Expected(("dht.position",), ("dht.store",), having=("dht.call",)),
     name_with("dht.node", "dht.key", "dht.call", "dht.owner"),
 )

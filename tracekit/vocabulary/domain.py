@@ -41,6 +41,7 @@ class Vocabulary:
     phase: the number that its processes advance together, if any.
     progress: the field that says how far a process has got in a log.
     expected: the fields that its events must have. All others are optional. See `expectations` for the default.
+    empty_means_none: the fields in which the empty string is a value, such as a vote for nobody.
     """
 
     domain: str
@@ -51,6 +52,7 @@ class Vocabulary:
     phase: Phase | None = None
     progress: str = ""
     expected: tuple[Expected, ...] | None = None
+    empty_means_none: tuple[str, ...] = ()
 
     def expectations(self) -> tuple[Expected, ...]:
         """`expected`, or by default that an event has a name, and every field that another event of its sort has."""

@@ -22,7 +22,7 @@ class Expected:
     kinds: only events of these kinds.
     having: only events that have one of these fields. An empty list does not count.
     unless: a field and a value that exempt an event.
-    like: an event must have a field only if another one has it that agrees in these: name, kind or process.
+    like: an event must have a field only if another one has it that agrees in these columns.
     always: the events must have the fields even if none has them.
     """
 
@@ -41,15 +41,15 @@ def name_with(*fields: str) -> Expected:
 
 
 MESSAGES = (Kind.SEND, Kind.RECEIVE)
-CLOCKS = ("lamport", "vclock", "hlc.physical_ns", "hlc.logical")
+HYBRID = ("hlc.physical_ns", "hlc.logical")
 
 OF_EVERY_DOMAIN = (
     # Messages from clients often have no ids, while those between servers do.
     Expected(("message",), kinds=MESSAGES, like=("name",)),
-    # A process with a clock stamps all its messages, but perhaps only some sorts of its other events.
-    Expected(CLOCKS, kinds=MESSAGES, like=("process",)),
-    Expected(CLOCKS, kinds=(Kind.INTERNAL, Kind.RESTART), like=("process", *SORT)),
-    Expected(("index",), like=("process", *SORT)),
+    # A process with a clock stamps all its messages, but perhaps not its other events.
+    Expected(("lamport", "vclock", *HYBRID), kinds=MESSAGES, like=("process",)),
+    Expected(HYBRID, having=HYBRID),
     Expected(("op",), kinds=(Kind.INVOKE, Kind.OK, Kind.FAIL), like=("process",)),
+    Expected(("key",), kinds=(Kind.INVOKE,), like=("f", "kind")),
 )
 """What is expected of the columns that belong to no domain. It binds only the rules that say that they read them."""

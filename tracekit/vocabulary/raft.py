@@ -262,7 +262,6 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
 EXPECTED = (
     # Most fields are state, which is unchanged where it is absent. These say what the event itself did.
     Expected(("raft.log_from",), having=("raft.entry_terms", "raft.entry_digests"), always=True),
-    Expected(("raft.log_from",), ("raft.propose", "raft.change_configuration"), like=SORT),
     Expected(("raft.entry_terms",), having=("raft.log_from",)),
     Expected(("raft.entry_digests",), having=("raft.entry_terms",)),
     Expected(("raft.entry_configurations",), ("raft.change_configuration",)),
@@ -284,4 +283,5 @@ VOCABULARY = Vocabulary(
     phase=Phase("raft.term", "term", role="raft.role", leader="leader"),
     progress="raft.commit",
     expected=EXPECTED,
+    empty_means_none=("raft.vote", "raft.leader"),
 )

@@ -85,7 +85,7 @@ EXPECTED = (
     # States may be recorded only now and then, and a command without a request is a no-op.
     Expected(("smr.command", "smr.index"), ("smr.apply",), always=True),
     Expected(("smr.command",), ("*",), having=("smr.index",), like=SORT),
-    Expected(("smr.index",), ("smr.restart", "smr.install"), like=SORT),
+    Expected(("smr.index",), ("smr.install",), like=SORT),
     Expected(("smr.state",), ("smr.checkpoint",)),
 )
 

@@ -10,9 +10,9 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from tracekit.base.words import count
-from tracekit.trace.schema import Field, Type
+from tracekit.trace.schema import Field, Kind, Type
 from tracekit.vocabulary.domain import Vocabulary
-from tracekit.vocabulary.expected import name_with
+from tracekit.vocabulary.expected import SORT, Expected, name_with
 
 FIELDS = (
     Field(
@@ -106,7 +106,7 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "snapshot.count": lambda f: _sent(f, "the number of white messages"),
 }
 
-EXPECTED = (name_with("snapshot.id"),)
+EXPECTED = (Expected(("peer",), kinds=(Kind.SEND,), like=SORT), name_with("snapshot.id"))
 
 VOCABULARY = Vocabulary(
     domain="snapshot",

@@ -14,6 +14,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.rules.facts import NOT_KNOWN, Facts
 from tracekit.checks.rules.fields import is_recorded, missing_fields
+from tracekit.checks.rules.incomplete import describe_missing
 from tracekit.checks.rules.past import Past
 from tracekit.checks.rules.table import Table
 from tracekit.checks.rules.timeline import Timeline
@@ -176,7 +177,27 @@ class Transactions(Timeline):
         for act in () if reasons else acts:
             missing = not len(self.done[act]) and not self.trace.names.isdisjoint(act.events)
             reasons += self._read[act][1] or (missing_fields(self.execution, act.field) if missing else ())
-        return reasons
+        return reasons or (self._request_without_vote if VOTE in acts else ())
+
+    @cached_property
+    def _request_without_vote(self) -> tuple[Statement, ...]:
+        """A reason if a vote request lacks the resulting vote, although other requests have theirs.
+
+        A request needs none if the process has voted or decided before, or records its vote at another event.
+        """
+        if not self.of_run.present(VOTE.field)[self.of_run._is_request].any():
+            return ()
+        silent = self.parties(self._is_request & ~self.present(VOTE.field) & self.honest[self.process])
+        acts = self.done[VOTE] + self.done[DECISION]
+        request, act = silent.join(acts, "txn", "process")
+        is_earlier = acts.at[act] <= silent.at[request]
+        votes_apart = (act < len(self.done[VOTE])) & ~self._is_request[acts.at[act]]
+        lacking = np.delete(silent.at, request[is_earlier | votes_apart])
+        return tuple(describe_missing(self.execution, VOTE.field, int(row)) for row in np.sort(self.rows[lacking])[:1])
+
+    @cached_property
+    def _is_request(self) -> Bool:
+        return self.named("commit.vote_request") & self.kind(Kind.RECEIVE)
 
     def reports(self, act: Act, txns: Int64) -> Reports:
         """The acts that messages about these transactions report of their senders.

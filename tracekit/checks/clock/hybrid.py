@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, isin
-from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.statements import Assumed, Statement
 from tracekit.checks.clock.convention import CLASS_OF, CLASSES, Convention, is_convention
 from tracekit.checks.clock.lamport import LamportClocks
 from tracekit.checks.clock.logical import (
@@ -48,7 +48,6 @@ class HybridClocks(LogicalClocks):
         restart since, and a receive has its send.
     reading, readable: shape (n,): the process's own physical clock, and where it is recorded.
     by_reading: shape (n,): events whose l is judged against that clock.
-    halves: how many events have only l or only c.
     """
 
     witnesses = (LamportClocks, VectorClocks)
@@ -57,7 +56,6 @@ class HybridClocks(LogicalClocks):
         super().__init__(execution)
         physical, logical = (self.trace.get(name) for name in COLUMNS)
         assert physical is not None and logical is not None, "the analysis asked for the columns"
-        self.halves = int((physical.present != logical.present).sum())
         self.physical, self.logical, both = physical.values, logical.values, physical.present & logical.present
         self.clock, self.zero = self.physical, both & (self.physical == 0) & (self.logical == 0)
         self.timed = timed = Timed.known(execution, both, self.physical, self.zero)
@@ -176,16 +174,7 @@ class HybridClocks(LogicalClocks):
 )  # fmt: skip
 def hybrid(clocks: HybridClocks) -> Finding:
     """Recorded hybrid logical clocks grow along each process and across each message, and track physical time."""
-    halves = (
-        (
-            Statement(
-                Why.FIELD_MISSING, f"{clocks.halves:,} events have only half of a timestamp ({' or '.join(COLUMNS)})"
-            ),
-        )
-        if clocks.halves
-        else ()
-    )
-    return clocks.finding(facts=_leads(clocks), reasons=halves)
+    return clocks.finding(facts=_leads(clocks))
 
 
 def _leads(clocks: HybridClocks) -> dict[str, int]:

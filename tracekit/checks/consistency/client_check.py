@@ -19,7 +19,7 @@ from tracekit.results import CheckResult, Verdict
 if TYPE_CHECKING:
     from tracekit.checks.rules.check import CheckFunction
 
-CALLS = Scope("history", reads=("op",))
+CALLS = Scope("history", reads=("op", "key"))
 
 
 def client_check(

@@ -21,6 +21,7 @@ from tracekit.checks.isolation.dictionary import NIL, Dictionary, encode
 from tracekit.checks.isolation.tables import Ints, Table, paired
 from tracekit.checks.rules.facts import expand_ranges
 from tracekit.execution import Execution
+from tracekit.history.empty_columns import is_empty
 from tracekit.history.models.responses import ACKNOWLEDGEMENTS, are_exceptions
 from tracekit.history.operations import BEGINNING, NEVER, Outcome, overlapping
 from tracekit.trace.columns import Column, numbers_of
@@ -112,7 +113,9 @@ class Transactions:
         key, self.keys = encode((_unquote(items.get("key")), members), (_unquote(operations.key), plain))
         f = np.array([*map(_meaning, self.names.recorded.to_pylist()), F.UNKNOWN], np.int8)[self._name]
         self._listed_steps = len(txn)
-        if "value" not in items:  # The field has another name, so every read and write would appear to be of nil.
+        writes = bool(isin(f[: len(txn)], (F.WRITE, F.APPEND)).any())
+        if "value" not in items or (writes and any(is_empty(items["value"], blank) for blank in ("", '""'))):
+            # The field has another name or was lost, so every read and write would appear to be of the same value.
             f[: len(txn)] = F.UNKNOWN
         if not len(txn) and not len(self.keys):
             key[(f != F.UNKNOWN) & (f != F.SCAN)] = self.keys.code("the register")

@@ -235,6 +235,11 @@ class ServerStates(Timeline):
         return leads
 
     @cached_property
+    def leads_unknown_term(self) -> Int64:
+        """The positions at which a process becomes leader of a term that is not known."""
+        return np.flatnonzero((self.role == LEADER) & (self.before(self.role) != LEADER) & (self.term < 0))
+
+    @cached_property
     def still_leads(self) -> Bool:
         """Whether the process leads the same term before and after the event."""
         same_term = self.before(self.term) == self.term

@@ -20,7 +20,7 @@ from tracekit.checks.rules.gaps import whole_run
 from tracekit.execution import Execution
 from tracekit.results import CheckResult
 from tracekit.trace.columns import Column, ListColumn
-from tracekit.trace.schema import Kind
+from tracekit.trace.schema import Kind, Type
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields, vocabularies
 from tracekit.vocabulary.expected import OF_EVERY_DOMAIN, Expected
@@ -72,7 +72,7 @@ def why_incomplete(execution: Execution, scope: Scope) -> tuple[Statement, ...]:
             rows = run.derive(IncompleteEvents).lacking(expected, field)
             rows = _in_scope(run, scope, rows)
             if len(rows) and field not in reasons:
-                reasons[field] = _describe(run, field, int(rows[0]))
+                reasons[field] = describe_missing(run, field, int(rows[0]))
     return tuple(reasons.values())
 
 
@@ -87,7 +87,8 @@ def _in_scope(execution: Execution, scope: Scope, rows: Int64) -> Int64:
     return rows
 
 
-def _describe(execution: Execution, field: str, row: int) -> Statement:
+def describe_missing(execution: Execution, field: str, row: int) -> Statement:
+    """The reason that the event in a row lacks a field, or that all events do."""
     trace = execution.trace
     if field in domain_fields() and (unrecorded := missing_fields(execution, field)):
         return unrecorded[0]
@@ -134,7 +135,7 @@ def _has(trace: Trace, field: str) -> Bool:
         return np.zeros(len(trace), np.bool_)
     is_number = isinstance(column, Column) and column.texts is None
     declared = domain_fields().get(field)
-    if is_number and declared is not None and declared.type == "int64":
+    if is_number and declared is not None and declared.type is Type.INT:
         return column.present & (column.values >= 0)
     return column.present
 
@@ -173,10 +174,16 @@ def _is_judged(trace: Trace, rows: Int64) -> Bool:
 
 
 def _resembles(trace: Trace, rows: Int64, others: Int64, like: Sequence[str]) -> Bool:
-    """Which of the rows agree with one of the others in these of name, kind and process."""
-    names = trace.get("name")
-    columns = {"process": trace.process, "kind": trace.kind, **({"name": names.values} if names else {})}
+    """Which of the rows agree with one of the others in some columns."""
     both = np.concatenate([rows, others])
-    keys = [columns[name][both].astype(np.int64) for name in like if name in columns]
-    codes = combine_codes(*keys) if keys else np.zeros(len(both), np.int64)
+    codes = combine_codes(*(_codes_of(trace, name, both) for name in like))
     return isin(codes[: len(rows)], codes[len(rows) :])
+
+
+def _codes_of(trace: Trace, name: str, rows: Int64) -> Int64:
+    """The codes of the process, the kind or a column of strings in some rows; -1 where absent."""
+    if name in ("process", "kind"):
+        codes = trace.process if name == "process" else trace.kind
+        return codes[rows].astype(np.int64)
+    column = trace.get(name)
+    return np.full(len(rows), -1) if column is None else column.gather(rows, np.int64)

@@ -19,7 +19,7 @@ from tracekit.checks.snapshot.violations import forbid
 
 @rule(
     Snapshots, "snapshot.chandy-lamport", "snapshot", method="rule by rule", applies=lambda e: MARKER in e.trace.names,
-    reads=("snapshot.*", "message"),
+    reads=("snapshot.*", "message", "peer"),
 )  # fmt: skip
 def chandy_lamport(s: Snapshots) -> Finding:
     """Snapshots with markers follow the algorithm's rules, and record a state the system can have been in."""

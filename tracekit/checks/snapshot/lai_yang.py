@@ -29,7 +29,7 @@ def _applies(execution: Execution) -> bool:
 
 @rule(
     Snapshots, "snapshot.lai-yang", "snapshot", method="rule by rule", applies=_applies,
-    reads=("snapshot.*", "message"),
+    reads=("snapshot.*", "message", "peer"),
 )  # fmt: skip
 def lai_yang(s: Snapshots) -> Finding:
     """Snapshots with colored messages follow the algorithm's rules, and record a state the system can have been in."""

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
+from functools import wraps
 from typing import Any
 
 from tracekit.base.arrays import Int64
@@ -12,6 +14,7 @@ from tracekit.checks.raft.groups import has_only_elections, in_each_group
 from tracekit.checks.raft.state import STATE, occurs
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.check import CheckFunction
+from tracekit.checks.rules.incomplete import describe_missing
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
 
@@ -26,7 +29,10 @@ OTHER_CHANGES = Statement(
 
 
 def raft_rule(name: str, unit: str, *needs: str, **more: Any) -> Callable[[Callable[[Raft], Finding]], CheckFunction]:
-    """Registers a rule, which sees one Raft group at a time. See `rule` for the parameters."""
+    """Registers a rule, which sees one Raft group at a time. See `rule` for the parameters.
+
+    A rule that judges leaders in their terms lists the role in `reads`.
+    """
     needs_logs, has_events = LOG in needs or COMMIT in needs, more.pop("applies", occurs(STATE, "raft."))
 
     def applies(execution: Execution) -> bool:
@@ -35,7 +41,21 @@ def raft_rule(name: str, unit: str, *needs: str, **more: Any) -> Callable[[Calla
         return has_events(execution) and not never_recorded
 
     register = rule(Raft, name, unit, *needs, applies=applies, **more)
+    if ROLE in more.get("reads", ()):
+        return lambda judge: register(in_each_group(_require_terms(judge), needs_logs))
     return lambda judge: register(in_each_group(judge, needs_logs))
+
+
+def _require_terms(judge: Callable[[Raft], Finding]) -> Callable[[Raft], Finding]:
+    """Keeps a rule about leaders from passing over one whose term is neither recorded nor implied."""
+
+    @wraps(judge)
+    def judge_leaders(raft: Raft) -> Finding:
+        finding = judge(raft)
+        reasons = (describe_missing(raft.execution, TERM, int(raft.rows[at])) for at in raft.leads_unknown_term[:1])
+        return replace(finding, reasons=(*finding.reasons, *reasons))
+
+    return judge_leaders
 
 
 def without_commands(commands: Int64, *names: str) -> tuple[Statement, ...]:

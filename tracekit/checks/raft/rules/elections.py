@@ -14,7 +14,7 @@ from tracekit.checks.raft.rules.common import (
     VOTE,
     raft_rule,
 )
-from tracekit.checks.raft.state import LEADER, Leaders
+from tracekit.checks.raft.state import Leaders
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.raft.votes import Votes, may_have_voted, votes_in_responses
 from tracekit.checks.rules.answers import YES, unless
@@ -65,7 +65,6 @@ def election_safety(raft: Raft) -> Finding:
         )
 
     known = known_leaders(raft)
-    unstated = np.flatnonzero((raft.role == LEADER) & (raft.before(raft.role) != LEADER) & (raft.term < 0))
     return one(
         "process",
         per=["term"],
@@ -73,7 +72,7 @@ def election_safety(raft: Raft) -> Finding:
         describe=describe,
         examined=len(known),
         certain=known.stated,
-        undecided=unstated,
+        undecided=raft.leads_unknown_term,
         why=Statement(Why.FIELD_MISSING, "the term that it leads is not recorded (raft.term)"),
     )
 

@@ -29,7 +29,7 @@ from tracekit.results import Violation
 
 
 @raft_rule(
-    "raft.leader-append-only", "log entry", ROLE, LOG, method="log changes while leading", reads=(*ENTRIES, DIGESTS),
+    "raft.leader-append-only", "log entry", ROLE, LOG, method="log changes while leading", reads=(ROLE, *ENTRIES, DIGESTS),
 )  # fmt: skip
 def leader_append_only(raft: Raft) -> Finding:
     """5.3: a leader never overwrites or deletes entries in its log; it only appends new entries."""
@@ -208,7 +208,7 @@ def commit_stability(raft: Raft) -> Finding:
     )  # fmt: skip
 
 
-@raft_rule("raft.commit-quorum", "commit", ROLE, COMMIT, LOG, reads=ENTRIES)
+@raft_rule("raft.commit-quorum", "commit", ROLE, COMMIT, LOG, reads=(ROLE, *ENTRIES))
 def commit_quorum(raft: Raft) -> Finding:
     """5.3: a log entry is committed once the leader that created it has replicated it on a majority of the servers."""
     commits = raft.logs.commits

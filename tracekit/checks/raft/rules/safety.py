@@ -69,7 +69,7 @@ def vote_up_to_date(raft: Raft) -> Finding:
 
 @raft_rule(
     "raft.commit-current-term", "commit", ROLE, COMMIT, LOG,
-    method="term of the entry at each new commit index of a leader", reads=ENTRIES,
+    method="term of the entry at each new commit index of a leader", reads=(ROLE, *ENTRIES),
 )  # fmt: skip
 def commit_current_term(raft: Raft) -> Finding:
     """5.4.2: only log entries from the leader's current term are committed by counting replicas."""
