@@ -12,6 +12,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.history.empty_columns import spell_out_nil
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_values
 from tracekit.trace.run import Run
@@ -141,7 +142,7 @@ class Recording:
         if (kinds == Kind.INVOKE).any():
             # The value column must exist even if every operation is a read that returned nothing.
             columns["value"] = Column(np.zeros(len(self), np.int64), np.zeros(len(self), np.bool_))
-        return self.builder.build(at="simulator", columns=columns)
+        return spell_out_nil(self.builder.build(at="simulator", columns=columns))
 
 
 def _int64(values: array[int]) -> NDArray[np.int64]:

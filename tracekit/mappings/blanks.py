@@ -60,11 +60,13 @@ class Blanks:
     """The missing values in the rows of a log.
 
     presence: by target.
+    states_nil: whether a line or the mapping has said that a missing value is nil.
     """
 
     def __init__(self, table: Table, presence: Mapping[str, Presence], rejects: Rejects, guesses: Guesses) -> None:
         self.table, self.presence, self.rejects, self.guesses = table, presence, rejects, guesses
         self.mapping = guesses.mapping
+        self.states_nil = any(source.nil for source in self.mapping.sources)
 
     def of_operations(self, columns: Mapping[str, Values]) -> dict[str, Values]:
         """Returns the columns of an [operation] table, with ok, fail or info as the outcome of each row."""
@@ -165,6 +167,7 @@ class Blanks:
             return np.zeros(len(reads), np.bool_)
         markers = "|".join([NIL, *map(re.escape, sorted(self.mapping.layout.absent - {""}))])
         stated = self._says(blank, f"{self._nil(target, markers)}|{_word(NOT_FOUND)}")
+        self.states_nil |= bool(stated.any())
         silent, found = blank & ~stated, presence.found
         advice = f"if that means nil, add `nil = true` to `{target}` in {self.mapping.title}"
         lost = self._reject(silent & found, f"the result of the read was not captured; {advice}")

@@ -36,6 +36,7 @@ from tracekit.formats.times import as_typed, nanoseconds, resolution, zones_of
 from tracekit.formats.values import Values, are_int64, integers, label, number_or_text, parse, whole
 from tracekit.formats.vector_clocks import Clocks, order_by_clocks, parse_clock
 from tracekit.history.canonical import json_text
+from tracekit.history.empty_columns import spell_out_nil
 from tracekit.mappings.blanks import Blanks, Presence
 from tracekit.mappings.channels import LISTED, channel_contents, complete_channels
 from tracekit.mappings.damage import without_damaged
@@ -258,6 +259,7 @@ class _Reader:
         self.resolutions: dict[str, int] = {}  # the precision of each column of times, in ns
         self.zones: set[int | None] = set()
         self.presence: dict[str, Presence] = {}
+        self.states_nil = False
 
     def calls_or_events(self, sources: Sequence[Source]) -> dict[str, Values]:
         """Returns the columns of one table of the mapping. Calls that lack a value are not understood."""
@@ -266,8 +268,11 @@ class _Reader:
         columns = self.columns(sources)
         blanks = Blanks(self.table, self.presence, self.rejects, self.guesses)
         if sources is self.guesses.mapping.operation:
-            return blanks.of_operations(columns)
-        return blanks.of_events(columns) if "f" in columns and "txn" not in columns else columns
+            columns = blanks.of_operations(columns)
+        elif "f" in columns and "txn" not in columns:
+            columns = blanks.of_events(columns)
+        self.states_nil |= blanks.states_nil
+        return columns
 
     def columns(self, sources: Sequence[Source]) -> dict[str, Values]:
         """Returns the log's values by column of the trace."""
@@ -506,7 +511,9 @@ def _trace(path: Path, guesses: Guesses, reader: _Reader, events: Events) -> Tra
     run = mapping.run
     if events.error_ns:
         run = replace(run, bounds={**run.bounds, "skew_ns": run.bounds.get("skew_ns", 0) + events.error_ns})
-    return assemble(columns, at=str(path), path=str(path), processes=processes, run=run, inferred=inferred)
+    trace = assemble(columns, at=str(path), path=str(path), processes=processes, run=run, inferred=inferred)
+    has_values = "value" in events.columns and events.columns["value"].present.any()  # They may all be `null`.
+    return spell_out_nil(trace) if reader.states_nil or has_values else trace
 
 
 _ARROW = {Type.TEXT: pa.string(), Type.INT: pa.int64(), Type.FLOAT: pa.float64(), Type.BOOL: pa.bool_(),

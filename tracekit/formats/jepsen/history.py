@@ -29,6 +29,7 @@ from tracekit.formats.jepsen.store import with_test
 from tracekit.formats.json_columns import JsonColumn
 from tracekit.formats.pieces import Text
 from tracekit.formats.text import Clues, coded, constant, first_line, head_of, read_bytes, wrong_format
+from tracekit.history.empty_columns import spell_out_nil
 from tracekit.kernels.edn import NO_MAP, TOO_MANY, UNCLOSED
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, texts_of
@@ -136,7 +137,7 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
         for name in columns:
             columns[name] = columns[name].take(kept)
     columns = {name: column for name, column in columns.items() if name in always_kept or column.present.any()}
-    trace = assemble(columns, at=str(path), path=str(path), inferred=inferred)
+    trace = spell_out_nil(assemble(columns, at=str(path), path=str(path), inferred=inferred))
     ellipses = find_ellipses(rejects, lines)
     trace = real_time(rejects.close(trace, CLUES, rows=lines))
     text = maps.whole_text

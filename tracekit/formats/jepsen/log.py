@@ -31,6 +31,7 @@ from tracekit.formats.text import (
     with_line_feeds,
     wrong_format,
 )
+from tracekit.history.empty_columns import spell_out_nil
 from tracekit.kernels.engine import kernels
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
@@ -140,6 +141,7 @@ def _history(path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds:
         final = (spans[kept, 0, 0] > recovery) & ~_begins_with_colon(data, spans[kept, LINE.groupindex["process"]])
         columns["final?"] = coded(["true"], np.where(final, 0, -1))
     trace = assemble(columns, at=str(path), path=str(path), inferred=(*inferred, index_from_line_order()))
+    trace = spell_out_nil(trace)
     ellipses = find_ellipses(rejects, lines)
     return with_ellipses(as_partitions(rejects.close(trace, CLUES), ellipses), ellipses)
 
