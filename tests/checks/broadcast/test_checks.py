@@ -51,4 +51,4 @@ def test_an_order_that_changes_with_a_restart() -> None:
 
 def test_deliveries_of_nobody_knows_what() -> None:
     found = check(trace([*SENT, row("a", "deliver", "ma"), row("b", "deliver")]), "integrity")
-    assert found.reasons == ("1 delivery without broadcast.message (first: b:1)",)
+    assert found.reasons == ("broadcast.message is missing at b:1",)

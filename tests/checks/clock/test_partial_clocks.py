@@ -30,16 +30,20 @@ def verdict(rows: list[Row], check: str) -> Verdict:
         [event("a", "internal", [1, 0]), event("a", "internal"), event("a", "internal", [3, 0])],
         [event("a", "internal", [1, 0], seq=0), event("a", "internal", [3, 0], seq=2)],
         [event("a", "send", message=1), event("b", "receive", [1, 1], message=1)],
-        [event("a", "send", [1, 0], message=1), event("b", "receive", message=1), event("b", "internal", [1, 2])],
         [
             event("a", "send", [1, 0], message=1), event("a", "send", [2, 0], message=1),
             event("b", "receive", [2, 1], message=1),
         ],
     ],
-    ids=["no timestamp", "gap in seq", "send without", "receive without", "second copy"],
+    ids=["no timestamp", "gap in seq", "send without", "second copy"],
 )  # fmt: skip
 def test_unrecorded_timestamps_excuse_a_vector(rows: list[Row]) -> None:
     assert verdict(rows, "clock.vector") is Verdict.HOLDS
+
+
+def test_a_receive_without_its_timestamp_is_no_pass() -> None:
+    rows = [event("a", "send", [1, 0], message=1), event("b", "receive", message=1), event("b", "internal", [1, 2])]
+    assert verdict(rows, "clock.vector") is Verdict.UNKNOWN
 
 
 def test_a_clock_counts_events_that_are_not_recorded_unless_another_one_does_not() -> None:

@@ -183,11 +183,12 @@ class Transactions(Timeline):
     def _request_without_vote(self) -> tuple[Statement, ...]:
         """A reason if a vote request lacks the resulting vote, although other requests have theirs.
 
-        A request needs none if the process has voted or decided before, or records its vote at another event.
+        A request needs none if the process has voted or decided before, crashes next, or votes at another event.
         """
         if not self.of_run.present(VOTE.field)[self.of_run._is_request].any():
             return ()
-        silent = self.parties(self._is_request & ~self.present(VOTE.field) & self.honest[self.process])
+        crashes_next = np.roll(self.crashes & ~self.first, -1)
+        silent = self.parties(self._is_request & ~self.present(VOTE.field) & ~crashes_next)
         acts = self.done[VOTE] + self.done[DECISION]
         request, act = silent.join(acts, "txn", "process")
         is_earlier = acts.at[act] <= silent.at[request]

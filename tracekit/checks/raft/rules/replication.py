@@ -29,7 +29,8 @@ from tracekit.results import Violation
 
 
 @raft_rule(
-    "raft.leader-append-only", "log entry", ROLE, LOG, method="log changes while leading", reads=(ROLE, *ENTRIES, DIGESTS),
+    "raft.leader-append-only", "log entry", ROLE, LOG, method="log changes while leading",
+    reads=(ROLE, *ENTRIES, DIGESTS),
 )  # fmt: skip
 def leader_append_only(raft: Raft) -> Finding:
     """5.3: a leader never overwrites or deletes entries in its log; it only appends new entries."""
