@@ -12,9 +12,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.history.empty_columns import spell_out_nil
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_values
+from tracekit.trace.nil import spell_out_nil
 from tracekit.trace.run import Run
 from tracekit.trace.schema import KINDS, NEMESIS, Kind
 from tracekit.trace.trace import Trace

@@ -7,14 +7,12 @@ from functools import lru_cache
 
 import numpy as np
 
-from tracekit.base.arrays import isin
-from tracekit.trace.columns import AnyColumn, Column, from_values, texts_of
+from tracekit.base.arrays import Bool, isin
+from tracekit.history.sessions import READS
+from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import vocabularies
-
-CALLS_OF_NIL = ("read", "get", "write", "put", "dequeue", "pop", "peek", "poll")
-"""The calls for which nil is a value like any other."""
 
 
 def drop_empty_columns(trace: Trace) -> Trace:
@@ -29,22 +27,6 @@ def drop_empty_columns(trace: Trace) -> Trace:
         trace = replace(trace, outline=replace(trace.outline, sample=sample))
     unrecorded = trace.columns.keys() - sample.columns.keys()
     return _without(trace, {name for name in unrecorded if _records_nothing(trace, name)})
-
-
-def spell_out_nil(trace: Trace) -> Trace:
-    """Writes ``null`` into the responses if all values are nil, so that the column does not count as empty.
-
-    It is for sources that say nil explicitly, as Jepsen does. An empty cell of a table may be a lost value instead.
-    """
-    value, f = trace.get("value"), trace.get("f")
-    if value is None or f is None or f.texts is None or value.present.any():
-        return trace
-    codes = [code for code, name in enumerate(texts_of(f)) if name.lower() in CALLS_OF_NIL]
-    is_nil = trace.is_kind(Kind.OK) & isin(f.values, codes)
-    if not is_nil.any():
-        return trace
-    nil_or_absent = from_values(["null", None])
-    return replace(trace, columns={**trace.columns, "value": nil_or_absent.take(np.where(is_nil, 0, 1))})
 
 
 def is_empty(column: AnyColumn, blank: str = "") -> bool:
@@ -72,10 +54,17 @@ def _records_nothing(trace: Trace, name: str) -> bool:
     column, vocabulary = trace.columns[name], vocabularies().get(name.partition(".")[0])
     if vocabulary is not None and name in vocabulary.empty_means_none:
         return not column.present.any()
-    # Values are JSON. Some stores return "" for an absent key, so responses alone do not show that values were lost.
-    if name == "value" and is_empty(column, '""') and column.present[trace.is_kind(Kind.INVOKE)].any():
+    # Values are JSON, and "" may really be written and read. It is a filler if even the invocation of a read has it.
+    if name == "value" and is_empty(column, '""') and column.present[_invokes_read(trace)].any():
         return True
     return is_empty(column)
+
+
+def _invokes_read(trace: Trace) -> Bool:
+    f = trace.get("f")
+    if f is None or f.texts is None:
+        return np.zeros(len(trace), np.bool_)
+    return trace.is_kind(Kind.INVOKE) & f.present & isin(f.values, [f.code(name) for name in READS])
 
 
 def _without(trace: Trace, names: set[str]) -> Trace:

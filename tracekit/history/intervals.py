@@ -13,10 +13,10 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text, plain
-from tracekit.history.empty_columns import spell_out_nil
 from tracekit.trace.assemble import assemble
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import from_arrow, numbers_of
+from tracekit.trace.nil import spell_out_nil
 from tracekit.trace.trace import Trace
 
 Values: TypeAlias = "list[Any] | pa.Array"

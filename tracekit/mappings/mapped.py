@@ -36,7 +36,6 @@ from tracekit.formats.times import as_typed, nanoseconds, resolution, zones_of
 from tracekit.formats.values import Values, are_int64, integers, label, number_or_text, parse, whole
 from tracekit.formats.vector_clocks import Clocks, order_by_clocks, parse_clock
 from tracekit.history.canonical import json_text
-from tracekit.history.empty_columns import spell_out_nil
 from tracekit.mappings.blanks import Blanks, Presence
 from tracekit.mappings.channels import LISTED, channel_contents, complete_channels
 from tracekit.mappings.damage import without_damaged
@@ -51,6 +50,7 @@ from tracekit.mappings.unmapped import close_account, keep_understood, only_call
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, matching, numbers_of
 from tracekit.trace.join import index_from_line_order
+from tracekit.trace.nil import spell_out_nil
 from tracekit.trace.schema import FIELD, KINDS, Type
 from tracekit.trace.trace import SkipKind, Trace, skip_kind
 from tracekit.vocabulary import domain_fields

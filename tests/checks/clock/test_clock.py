@@ -151,10 +151,10 @@ def test_a_recorder_whose_internal_events_do_not_tick_is_taken_at_its_convention
         assert "internal events do not tick (inferred: 5 of 5 leave the clock unchanged)" in found.method
 
 
-def test_events_without_timestamps_are_passed_over() -> None:
+def test_a_send_without_its_timestamp_prevents_a_pass_but_hides_no_violation() -> None:
     rows = with_true_clocks(BASE)
     del rows[1]["lamport"], rows[1]["vclock"]
-    assert run(rows, "clock.lamport").verdict is Verdict.HOLDS
+    assert run(rows, "clock.lamport").reasons == ("lamport is missing at a:1",)
     rows[5]["lamport"] = 0
     assert run(rows, "clock.lamport").violations[0].events[0].event == "a:0"
 

@@ -326,7 +326,7 @@ class TestWhatIsSaid:
         del rows[4]["hlc.logical"]
         found = run(rows)
         assert found.verdict is Verdict.UNKNOWN
-        assert found.reasons == ("1 events have only half of a timestamp (hlc.physical_ns or hlc.logical)",)
+        assert found.reasons == ("hlc.logical is missing at b:2",)
 
     def test_one_half_is_not_recorded_at_all(self) -> None:
         rows = [{**row, "hlc.physical_ns": 5} for row in with_seq(BASE)]

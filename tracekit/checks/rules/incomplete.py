@@ -133,9 +133,9 @@ def _has(trace: Trace, field: str) -> Bool:
     column = trace.columns.get(field)
     if column is None:
         return np.zeros(len(trace), np.bool_)
-    is_number = isinstance(column, Column) and column.texts is None
     declared = domain_fields().get(field)
-    if is_number and declared is not None and declared.type is Type.INT:
+    is_integer = declared is not None and declared.type is Type.INT
+    if is_integer and isinstance(column, Column) and column.texts is None:
         return column.present & (column.values >= 0)
     return column.present
 

@@ -29,11 +29,11 @@ from tracekit.formats.jepsen.store import with_test
 from tracekit.formats.json_columns import JsonColumn
 from tracekit.formats.pieces import Text
 from tracekit.formats.text import Clues, coded, constant, first_line, head_of, read_bytes, wrong_format
-from tracekit.history.empty_columns import spell_out_nil
 from tracekit.kernels.edn import NO_MAP, TOO_MANY, UNCLOSED
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, texts_of
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.nil import spell_out_nil
 from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import SetAsides, Trace
 

@@ -31,11 +31,11 @@ from tracekit.formats.text import (
     with_line_feeds,
     wrong_format,
 )
-from tracekit.history.empty_columns import spell_out_nil
 from tracekit.kernels.engine import kernels
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.join import index_from_line_order
+from tracekit.trace.nil import spell_out_nil
 from tracekit.trace.schema import REQUIRED
 from tracekit.trace.trace import NOT_AN_EVENT, Trace
 
