@@ -18,7 +18,7 @@ from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.excerpt import Mark
 from tracekit.trace.guesses import ANY_FIELD, PASS, Alternative, Guess, guesses_among
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import MAY_BE_TORN, Trace
 from tracekit.vocabulary.near_misses import misspellings
 
 Judge = Callable[[Execution, Collection[str] | None], Sequence[CheckResult]]
@@ -111,7 +111,18 @@ def _suggest_complete(results: list[CheckResult], execution: Execution, judge: J
 def guesses_of_run(execution: Execution) -> list[Guess]:
     """The guesses that all checks rest on: those of the readers, and that near misses of known names mean nothing."""
     misspelled = execution.derive(_misspellings)
-    return [*guesses_among(execution.trace.inferred), *([misspelled] if misspelled else [])]
+    return [*guesses_among(execution.trace.inferred), *filter(None, [misspelled, execution.derive(_whole_lines)])]
+
+
+def _whole_lines(execution: Execution) -> Guess | None:
+    """In a large run, the part that has a torn line tries its completions. The run's sample cannot."""
+    trace = execution.trace
+    is_sample = trace.outline is not None and trace.process is trace.outline.sample.process
+    if is_sample or MAY_BE_TORN not in trace:
+        return None
+    from tracekit.trace.torn import guess_whole_lines
+
+    return guess_whole_lines(trace)
 
 
 def _misspellings(execution: Execution) -> Guess | None:

@@ -28,11 +28,11 @@ from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.output import write_whole
 from tracekit.trace.steps import recorded_steps
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import MAY_BE_TORN, Trace
 from tracekit.vocabulary.history import meaning_of
 
 TYPES = (":ok", ":fail", ":info", ":invoke")
-WRITTEN = ("f", "key", "value", "txn", "time_ns", "index", "op", "source", "line")
+WRITTEN = ("f", "key", "value", "txn", "time_ns", "index", "op", "source", "line", MAY_BE_TORN)
 ELLE = {"read": ":r", "write": ":w", "append": ":append"}
 """The only micro-operations that Elle's checkers of registers and lists accept."""
 

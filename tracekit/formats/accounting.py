@@ -227,7 +227,25 @@ class Ledger(Rejects):
             self._mark(() if trace.kept is None else rows, UNREADABLE)
             self.use(rows if trace.kept is None else np.asarray(rows)[trace.kept])
         account, set_aside = self.settle(clues, trace)
+        trace = self._with_torn_line(trace, rows)
         return replace(trace, accounts=(*trace.accounts, account), set_aside=set_aside + trace.set_aside)
+
+    def _with_torn_line(self, trace: Trace, rows: Numbers | None) -> Trace:
+        """Marks the events of a last line that lacks its line feed. rows: as for `close`."""
+        is_ended = text.ends_with_feed if (text := self._in_pieces) else self.data.endswith(b"\n")
+        if is_ended or self.places is not None or not len(self.status) or self.status[-1] != USED:
+            return trace
+        from tracekit.trace.torn import RECENT_LINES, with_torn_line
+
+        if rows is not None and len(rows):
+            lines = np.asarray(rows) if trace.kept is None else np.asarray(rows)[trace.kept]
+        elif (line := trace.get("line")) is not None:
+            lines = line.values
+        else:
+            return trace
+        places = np.arange(max(len(self.status) - RECENT_LINES, 0), len(self.status))
+        recent = dict(zip((places + self.offset).tolist(), self.take(places).to_pylist(), strict=True))
+        return with_torn_line(trace, lines, recent)
 
     def settle(self, clues: Clues = NO_CLUES, trace: Trace | None = None) -> tuple[Account, SetAsides]:
         """Returns the account, and the skipped input. O(lines) in NumPy if every line is used."""

@@ -12,6 +12,7 @@ from __future__ import annotations
 import re
 from datetime import datetime, timedelta
 from itertools import pairwise
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -28,6 +29,10 @@ MAX_STEPS = 100
 """If times go back more often than this, the lines are not in time order."""
 LONG_STEP = HOUR // 6
 """Logs of one run that are concatenated start within this time of each other."""
+MAX_UPTIME = YEAR
+"""Larger times count from a date, not from the start of a program or a machine."""
+MANY_LINES = 20
+"""Stretches of this many lines do not end together by chance."""
 AUTUMNS = (3, 4, 9, 10, 11)
 """The months in which summer time ends, in either hemisphere."""
 
@@ -202,6 +207,61 @@ def _is_clock_change(times: Int64, row: int) -> bool:
     is_hourly = HOUR - HOUR // 12 < times[row] - times[row + 1] <= HOUR
     is_same_start = abs(times[row + 1] - times[0]) < LONG_STEP
     return bool((is_hourly or _may_end_summer_time(times, row, has_year=True)) and not is_same_start)
+
+
+class Restart(NamedTuple):
+    """A row from which a clock may count anew.
+
+    is_likely: whether that explains the step back at least as well as the start of another log of the same period.
+    """
+
+    row: int
+    is_likely: bool
+
+
+def restarts(first: Int64, last: Int64, process: Codes, *, has_end: bool) -> list[Restart]:
+    """Returns where a new process appears, and times that count from a program's start fall back to near their start.
+
+    first, last: as for `steps_back`.
+    has_end: whether the last row is that of the whole log.
+    """
+    drops = np.flatnonzero(first[:-1] > last[1:]) + 1
+    if not len(drops) or first.min() < 0 or first.min() > MAX_UPTIME:
+        return []
+    first_rows = np.full(int(process.max()) + 2, len(process))
+    np.minimum.at(first_rows, process, np.arange(len(process)))
+    entries = drops[first_rows[process[drops]] == drops]
+    is_unordered = len(drops) - len(entries) > len(first) // 20
+    if is_unordered or len(entries) > MAX_STEPS:
+        return []
+    bounds = [0]
+    for row in entries.tolist():
+        if _starts_over(first, first_rows[process[row:]] < row, bounds[-1], row):
+            bounds.append(row)
+    stretches = [slice(begin, end) for begin, end in pairwise([*bounds, len(first)])]
+    has_shared = any(np.ptp(process[stretch]) > 0 for stretch in stretches)
+    candidates = []
+    for earlier, later in pairwise(stretches):
+        ends = int(last[earlier].max()), int(last[later].max())
+        is_over = has_end or later.stop < len(first)
+        if has_shared:
+            is_long = min(earlier.stop - earlier.start, later.stop - later.start) >= MANY_LINES
+            is_likely = not (is_long and is_over and 5 * min(ends) >= 4 * max(ends))
+        else:  # This is also how a table looks that is sorted by client.
+            is_likely = len(stretches) == 2 and is_over and 10 * ends[1] < ends[0]
+        candidates.append(Restart(later.start, is_likely))
+    return candidates
+
+
+def _starts_over(times: Int64, is_known: Bool, begin: int, row: int) -> bool:
+    """Whether the times of the rows from `begin` on fall back by over half at a row, and do so for all processes.
+
+    is_known: for each row from there on, whether its process has appeared before.
+    """
+    start, reached = int(times[begin]), int(times[row - 1])
+    if reached <= start or times[row] - start > (reached - start) // 2:
+        return False
+    return not is_known.any() or bool(times[row + is_known.argmax()] < reached)
 
 
 def in_line_order(first: Int64, last: Int64, process: Codes, steps: Int64) -> Int64:

@@ -27,6 +27,7 @@ from tracekit.trace.trace import SetAside, SetAsides
 HEAD = 1 << 16
 """A format is recognized by this many bytes from the start of the file."""
 INSIDE_QUOTES = "the line looks like a row, but a quotation mark above it makes it part of a cell"
+DAMAGED = "the line is garbled, or contains the start of another line"
 GARBAGE = r"[\x00-\x08\x0e-\x1a\x1c-\x1f" + "\ufffd]"
 """Matches a character that no line of text has, in Python and in RE2."""
 BROKEN_JSON = r'"\s*:\s*["\d\[{tfn-]|^\s*\{|[\d"el\]}]\}\s*$'

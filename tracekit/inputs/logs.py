@@ -21,6 +21,7 @@ from tracekit.inputs.tables import as_file, is_declared
 from tracekit.registry import formats
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import Alternative, Guess, in_every_reading
+from tracekit.trace.torn import with_marks_of
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
@@ -144,7 +145,9 @@ class Logs:
             elif log.is_doubtful or log.may_be_nodes:
                 again |= {path: _as_own_log(piece, whole[0], log) for path, piece in pieces.items()}
             else:
-                again[paths] = [self._as_one_log(trace, log) for trace in whole]
+                singly = [trace for piece in pieces.values() if isinstance(piece, list) for trace in piece]
+                mark = partial(in_every_reading, partial(with_marks_of, singly))
+                again[paths] = [self._as_one_log(mark(trace), log) for trace in whole]
         return dict(sorted(again.items(), key=lambda entry: list(files).index(entry[0][0])))
 
     def _as_one_log(self, trace: Trace, log: Rotated) -> Trace:

@@ -52,6 +52,7 @@ class Unwrapped:
     Attributes
     ----------
     removed: the wrappers, from the outside in.
+    unended_line: the number of a last line that lacks its line feed, or 0.
     sources: the containers, hosts or programs that wrote the lines. A single one goes by the file's name instead.
     """
 
@@ -62,6 +63,9 @@ class Unwrapped:
             data = data.replace(NO_BREAK_SPACE.encode(), b" ")
             self.removed.append("no-break spaces")
         numbers, texts = split_lines(strip_colours(data))
+        # A JSON wrapper that can be read shows that its line is whole.
+        is_ended = data.endswith((b"\n", b"\r", b"}")) or not len(numbers)
+        self.unended_line = 0 if is_ended else int(numbers[-1])
         unknown = pa.nulls(len(texts), pa.large_string())
         lines = Lines(numbers, texts, unknown, unknown)
         for _ in range(MAX_LAYERS):
@@ -99,7 +103,9 @@ class Unwrapped:
             np.zeros(len(texts), np.int64), lines.numbers, f"removed from each line: {listed(self.removed)}",
             is_unwrapped=True,
         )  # fmt: skip
-        return MemoryPath.of_file(path, joined_lines(texts), origin)
+        text = joined_lines(texts)
+        is_unended = len(texts) > 0 and lines.numbers[-1] == self.unended_line
+        return MemoryPath.of_file(path, text.removesuffix(b"\n") if is_unended else text, origin)
 
     def path_of(self, sources: Sequence[str]) -> Path:
         """Returns the path of the `log` of some sources."""

@@ -10,11 +10,10 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
 from tracekit.formats.excerpt import Excerpt
-from tracekit.formats.text import GARBAGE, Rejects
+from tracekit.formats.text import DAMAGED, GARBAGE, Rejects
 from tracekit.mappings.rows import Table
 from tracekit.trace.columns import numbers_of
 
-DAMAGED = "the line is garbled, or contains the start of another line"
 _UP_TO_TIME = re.compile(r".{0,40}?\d\d:\d\d:\d\d")
 
 

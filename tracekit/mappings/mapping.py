@@ -156,6 +156,7 @@ class Layout:
     encoding: if it is empty, the file is UTF-8 or has a byte-order mark.
     templates: by the column to which they apply.
     keep_colours: whether ANSI color codes stay in the lines, because a pattern refers to them.
+    pattern_text: `pattern` as it was written.
     """
 
     kind: str
@@ -168,6 +169,7 @@ class Layout:
     encoding: str = ""
     templates: Mapping[str, tuple[Template, ...]] = field(default_factory=dict)
     keep_colours: bool = False
+    pattern_text: str = ""
 
     @property
     def slots(self) -> set[str]:
@@ -472,7 +474,7 @@ class _Parser:
             if not isinstance(ignore, str | None):
                 raise self.invalid("ignore", ignore, "a regular expression")
             rest = None if ignore is None else self.pattern(ignore, self.at("ignore"))
-            return Layout("text", pattern=pattern, ignore_rest=rest, **shared)
+            return Layout("text", pattern=pattern, ignore_rest=rest, pattern_text=text["pattern"], **shared)
         if csv is None:
             return Layout("jsonl", **shared)
         delimiter = csv.get("delimiter", "") if isinstance(csv, dict) else None

@@ -16,7 +16,9 @@ import re
 import sys
 import time
 import warnings
+from collections.abc import Collection, Iterator
 from contextlib import suppress
+from dataclasses import replace
 from re import _constants as op  # type: ignore[attr-defined]
 from re import _parser  # type: ignore[attr-defined]  # the only way to learn how Python reads a pattern
 from typing import Any
@@ -48,6 +50,7 @@ _ANCHORS = {
     op.AT_BEGINNING: "^", op.AT_END: "$", op.AT_BEGINNING_STRING: r"\A", op.AT_BOUNDARY: r"\b",
     op.AT_NON_BOUNDARY: r"\B",
 }  # fmt: skip
+_STARTS, _ENDS = (op.AT_BEGINNING, op.AT_BEGINNING_STRING), (op.AT_END, op.AT_END_STRING)
 _CATEGORIES = {
     op.CATEGORY_DIGIT: r"\d", op.CATEGORY_NOT_DIGIT: r"\D", op.CATEGORY_WORD: r"\w", op.CATEGORY_NOT_WORD: r"\W",
     op.CATEGORY_SPACE: r"\t-\r ", op.CATEGORY_NOT_SPACE: "\\x00-\\x08\\x0e-\\x1f!-\U0010ffff",  # RE2's \s lacks \v
@@ -125,6 +128,105 @@ def compile_pattern(text: str, at: str, *, unnamed: bool = False) -> Pattern:
         return _for_re2(tree, names) or _for_backtracking(tree, names, at)
     except (ValueError, RecursionError) as error:
         raise unusable(text, at, str(error)) from None
+
+
+@immutable_value
+class SecondMatch:
+    """Finds the lines in which a pattern matches again, behind its first match.
+
+    Attributes
+    ----------
+    twice: the pattern twice in a row, or None if it needs backtracking.
+    first: its last group is the text behind the first match.
+    again: the pattern without its anchors.
+    """
+
+    twice: Pattern | None
+    first: Pattern
+    again: Pattern
+
+    def may_be_in(self, lines: pa.Array) -> Bool:
+        """Returns which lines can be split so that the pattern matches both parts, and perhaps others."""
+        return self.twice.found_in(lines) if self.twice else np.ones(len(lines), np.bool_)
+
+    def found_in(self, lines: pa.Array) -> Bool:
+        """Returns which lines have a second match."""
+        behind = self.first.extract(lines).flatten()[-1]
+        return self.again.found_in(behind.fill_null(""))
+
+
+def is_open(text: str) -> bool:
+    """Whether a pattern may pass over any text in a line, because it has a wildcard or lacks an anchor."""
+    tree = _tree_of(text)
+    if not tree:
+        return True
+    is_anchored = tree[0][0] is op.AT and tree[0][1] in _STARTS and tree[-1][0] is op.AT and tree[-1][1] in _ENDS
+    return not is_anchored or _has_wildcard(tree)
+
+
+def compile_second_match(text: str, used: Collection[str], at: str) -> SecondMatch | None:
+    """Compiles the search for a second match of a valid pattern. used: the groups whose text is needed.
+
+    Returns None if it ends in a used group that takes any text, so that nothing shows where a match ends.
+    """
+    tree = _tree_of(text)
+    if not tree:
+        return None
+    numbers = {number for name, number in tree.state.groupdict.items() if name in used}
+    if _ends_in_any_text(tree, numbers):
+        return None
+    first, again = _ShortWriter(_ENDS).pattern(tree), _ShortWriter((*_STARTS, *_ENDS, op.AT_BOUNDARY)).pattern(tree)
+    body = again.partition(")")[2]  # without the flags
+    try:
+        search = SecondMatch(None, compile_pattern(f"{first}(?P<behind>.*)", at), compile_pattern(again, at))
+        if isinstance(search.first, Backtracking):
+            return search
+        twice = compile_pattern(f"{first}.*{body}", at)
+    except TracekitError:  # It is too large.
+        return None
+    return replace(search, twice=twice)
+
+
+def _ends_in_any_text(tree: Any, groups: Collection[int]) -> bool:
+    """Whether one of some groups has a wildcard, and nothing needs to follow it."""
+    for place in reversed(range(len(tree))):
+        node = tree[place : place + 1]
+        if any(kind is op.SUBPATTERN and part[0] in groups and _has_wildcard(part[3]) for kind, part in _walk(node)):
+            return True
+        if node.getwidth()[0]:
+            break
+    return False
+
+
+def _tree_of(text: str) -> Any:
+    """Returns None for a pattern that only RE2 understands."""
+    try:
+        return None if _has_posix_class(text) else _parse(text)
+    except (re.error, ValueError, OverflowError, RecursionError):
+        return None
+
+
+def _walk(part: Any) -> Iterator[tuple[Any, Any]]:
+    """Yields all the nodes in a tree, or in the argument of a node."""
+    if isinstance(part, _parser.SubPattern):
+        for kind, argument in part:
+            yield kind, argument
+            yield from _walk(argument)
+    elif isinstance(part, tuple | list):
+        for member in part:
+            yield from _walk(member)
+
+
+def _has_wildcard(nodes: Any) -> bool:
+    return any(kind in _REPEATS and _is_wildcard(*argument[1:]) for kind, argument in _walk(nodes))
+
+
+def _is_wildcard(most: int, body: Any) -> bool:
+    r"""Whether a repetition takes any number of words, as ``.*``, ``[^,]+`` and ``(?: \S+)*`` do."""
+    if most != op.MAXREPEAT:
+        return False
+    words = Expression(rf"^(?:{_Writer({}, other_groups='?:', end='$').sequence(body)})+$", ())
+    return not re2_problem(words) and bool(words.found_in(pa.array(["a 1", " a 1", "a 1 ", " a=1 b=1"])).any())
 
 
 def mentions_escape(text: str) -> bool:
@@ -235,6 +337,18 @@ class _Writer:
         counts = f"{{{least},{'' if most == op.MAXREPEAT else most}}}"
         is_atom = len(body) == 1 and body[0][0] in (op.LITERAL, op.NOT_LITERAL, op.IN, op.ANY, op.SUBPATTERN)
         return f"{text}{counts}" if is_atom else f"(?:{text}){counts}"
+
+
+class _ShortWriter(_Writer):
+    """Writes a pattern without some anchors and without names. Its wildcards take as little text as they can."""
+
+    def __init__(self, dropped: Collection[Any]) -> None:
+        super().__init__({}, other_groups="", end=r"\Z")
+        self.anchors |= dict.fromkeys(dropped, "")
+
+    def node(self, kind: Any, argument: Any) -> str:
+        is_wildcard = kind in _REPEATS and _is_wildcard(*argument[1:])
+        return super().node(op.MIN_REPEAT if is_wildcard else kind, argument)
 
 
 def _set_member(kind: Any, argument: Any) -> str:

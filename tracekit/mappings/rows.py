@@ -22,10 +22,13 @@ from tracekit.base.nesting import NestingError
 from tracekit.base.spelling import letters_of
 from tracekit.base.threads import Task, parallel_map
 from tracekit.errors import TracekitError
+from tracekit.formats.accounting import Ledger
 from tracekit.formats.captures import SLICE, bytes_of, values_of_key
+from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.json_fields import REPEATED_KEY, repeated_keys
 from tracekit.formats.text import (
     CLOSES_QUOTE,
+    DAMAGED,
     DELIMITERS,
     EMPTY_ROW,
     INSIDE_QUOTES,
@@ -39,6 +42,7 @@ from tracekit.formats.text import (
 from tracekit.formats.values import Values, number_or_text, parse
 from tracekit.mappings.json_documents import split_documents
 from tracekit.mappings.mapping import Layout
+from tracekit.mappings.second_records import SecondRecords
 from tracekit.mappings.templates import UNFITTED, Template, apply_templates
 from tracekit.mappings.unmatched import Comparisons
 from tracekit.trace.assemble import other_header, validate_columns
@@ -299,11 +303,24 @@ def read_table(
         raise TracekitError("TK117", str(error), at=str(file), help=hint) from None
     if records:
         lines, texts = rejects.in_records(*records), records[1]
+    if layout.kind == "text":
+        return select_rows(_text(lines, texts, layout, wanted, bulk, rejects), layout, file, rejects)
+    lines, texts = _select_lines(_pass_filters(texts, layout), lines, texts, rejects, IGNORED)
+    read = {"jsonl": _jsonl, "csv": _csv}[layout.kind]
+    return select_rows(read(lines, texts, layout, wanted, bulk, rejects), layout, file, rejects)
+
+
+def _pass_filters(texts: pa.Array, layout: Layout) -> Bool:
+    """Returns which lines the patterns of `only` and `ignore` leave in."""
+    passes = np.ones(len(texts), np.bool_)
     for kept in layout.filters:
         if kept.expression is not None:
-            lines, texts = _select_lines(kept.expression.found_in(texts) == kept.keep, lines, texts, rejects, IGNORED)
-    read = {"jsonl": _jsonl, "csv": _csv, "text": _text}[layout.kind]
-    return select_rows(read(lines, texts, layout, wanted, bulk, rejects), layout, file, rejects)
+            passes[passes] = kept.expression.found_in(_only(texts, passes)) == kept.keep
+    return passes
+
+
+def _only(texts: pa.Array, rows: Bool) -> pa.Array:
+    return texts if rows.all() else texts.filter(pa.array(rows))
 
 
 def _first_names(paths: Sequence[str]) -> set[str]:
@@ -339,9 +356,13 @@ def _select_lines(rows: Bool, lines: Int64, texts: pa.Array, rejects: Rejects, r
     """Returns the selected lines, and records the others as skipped."""
     if rows.all():
         return lines, texts
-    others = np.flatnonzero(~rows)
-    rejects.add_many(lines[others].tolist(), reason, lambda k: texts[int(others[k])].as_py().rstrip("\n"))
+    _skip_lines(~rows, lines, texts, rejects, reason)
     return lines[rows], texts.filter(pa.array(rows))
+
+
+def _skip_lines(chosen: Bool, lines: Int64, texts: pa.Array, rejects: Rejects, reason: str) -> None:
+    rows = np.flatnonzero(chosen)
+    rejects.add_many(lines[rows].tolist(), reason, lambda k: texts[int(rows[k])].as_py().rstrip("\n"))
 
 
 def _matches(texts: pa.Array, expression: str) -> Bool:
@@ -386,18 +407,28 @@ def _text(
     lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], bulk: Collection[str], rejects: Rejects
 ) -> Table:
     assert layout.pattern is not None, "text has a pattern"
-    captures = layout.pattern.extract(texts)
-    matched = numbers_of(captures.is_valid())
-    others = ~matched
-    others[others] = ~_matches(texts.filter(pa.array(others)), r"^\s*$")
+    ignored = ~_pass_filters(texts, layout)
+    captures = layout.pattern.extract(_only(texts, ~ignored))
+    matched = ~ignored
+    matched[~ignored] = numbers_of(captures.is_valid())
+    others = ~matched & ~ignored
+    others[others] = ~_matches(_only(texts, others), r"^\s*$")
     if layout.ignore_rest is not None:
-        ignored = others & layout.ignore_rest.found_in(texts)
-        _select_lines(~ignored, lines, texts, rejects, IGNORED)
+        ignored[others] = layout.ignore_rest.found_in(_only(texts, others))
         others &= ~ignored
+    records = _only(texts, matched)
+    captures = _only(captures, numbers_of(captures.is_valid()))
+    excerpt = rejects.excerpt if isinstance(rejects, Ledger) else Excerpt()
+    search = SecondRecords(layout, _first_names([*paths, PAIRS]), records, excerpt)
+    damaged = np.zeros(len(lines), np.bool_)
+    damaged[matched] = search.in_records(lines[matched])
+    damaged[ignored] = search.in_ignored(_only(texts, ignored))
+    _skip_lines(ignored & ~damaged, lines, texts, rejects, IGNORED)
+    _skip_lines(damaged, lines, texts, rejects, DAMAGED)
     rejects.doubt(lines[others])
-    _select_lines(~others, lines, texts, rejects, "the pattern does not match")
-    if not matched.all():
-        lines, texts, captures = lines[matched], texts.filter(pa.array(matched)), captures.filter(pa.array(matched))
+    _skip_lines(others, lines, texts, rejects, "the pattern does not match")
+    is_whole = ~damaged[matched]
+    lines, texts, captures = lines[matched][is_whole], _only(records, is_whole), _only(captures, is_whole)
     groups = dict(zip(layout.pattern.groups, captures.flatten(), strict=True))
     columns = _columns(groups, bulk)
     if PAIRS in columns:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import date
 
 import numpy as np
@@ -18,6 +19,7 @@ from tracekit.formats.values import Values
 from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.mapping import Source
 from tracekit.trace.columns import numbers_of
+from tracekit.trace.guesses import VIOLATION
 
 INSTANTS = ("start", "end", "time_ns")
 UNIT_IN_NAME = re.compile(r"(?:[_. (\[-]|(?<=[a-z])(?=[A-Z]))(?i:(us|ms|s)|(micros|millis|secs?|seconds))[)\]]?$")
@@ -100,7 +102,7 @@ class Timeline:
             self._continue(written, period)
         if None in self.zones and self.mapping.zone is None:
             self._guess_zone(period)
-        self._follow_lines()
+        self._follow_lines(period)
         if excerpt.is_piece:
             excerpt.shifts = self.lines, self.times[0] - written
             excerpt.keep += self.lines[self.lines < excerpt.own.stop][-1:].tolist()
@@ -186,22 +188,24 @@ class Timeline:
                 "daylight saving time ends during the run", evidence, "in_order = true", repeated_hour=hour
             )
 
-    def _follow_lines(self) -> None:
+    def _follow_lines(self, period: int) -> None:
         """Deals with times that still go back: either the clock was set back, or the lines are out of order."""
         in_order = self.mapping.in_order
         if in_order is False or not (in_order or any(map(_needs_real_time, self.tables))):
             return
         first, last = self._extents()
         steps = self._steps_back(first, last)
+        restarts = [restart for restart in self._restarts(first, last, period) if restart.row not in steps]
+        if in_order:
+            steps = np.union1d(steps, [restart.row for restart in restarts]).astype(np.int64)
+        elif restarts:
+            self._guess_no_restart(restarts, first)
         if not len(steps):
             return
         if in_order is None:
             # The times of events stay as they are for the checks of clocks. Their order is that of the lines anyway.
             in_order = bool(self.mapping.operation) and None in self.zones
-            row = steps[0]
-            evidence = (
-                f"the time goes back by {duration(int(abs(first[row - 1] - first[row])))} at line {self.lines[row]}"
-            )
+            evidence = self._describe_step(first, int(steps[0]))
             readings = {
                 True: "where times go backward, the clock was set back",
                 False: "where times go backward, the lines are out of order",
@@ -213,6 +217,33 @@ class Timeline:
             self.guesses.add(readings[in_order], "assumed", line[in_order], other)
         if in_order:
             self._move(rollovers.in_line_order(first, last, self.process, steps))
+
+    def _restarts(self, first: Int64, last: Int64, period: int) -> list[rollovers.Restart]:
+        """Returns where the clock may have started again together with the clients."""
+        excerpt = self.guesses.excerpt
+        if 0 < period <= DAY:  # An uptime may be written as 00:01:30.
+            midnight = int(first.min()) // DAY * DAY
+            if first.min() - midnight >= HOUR:
+                return []
+            first, last = first - midnight, last - midnight
+        restarts = rollovers.restarts(first, last, self.process, has_end=excerpt.is_last)
+        if excerpt.is_whole:
+            return restarts
+        new = [restart for restart in restarts if self.lines[restart.row] >= excerpt.own.start]
+        # No other reading of a piece can be tried, so an unlikely one would take away every violation.
+        return [restart for restart in new if restart.is_likely or self.mapping.in_order]
+
+    def _guess_no_restart(self, restarts: Sequence[rollovers.Restart], times: Int64) -> None:
+        """Offers the other reading. Concatenated logs look alike, so only a likely restart can take away a pass."""
+        likely = [restart for restart in restarts if restart.is_likely]
+        evidence = f"{self._describe_step(times, (likely or restarts)[0].row)}, where a new client appears"
+        other = self.guesses.other("the clock started again there", evidence, "in_order = true", in_order=True)
+        if not likely:
+            other = replace(other, reverses=(VIOLATION,))
+        self.guesses.add("new clients use the same clock as earlier ones", "assumed", "in_order = false", other)
+
+    def _describe_step(self, times: Int64, row: int) -> str:
+        return f"the time goes back by {duration(int(abs(times[row - 1] - times[row])))} at line {self.lines[row]}"
 
     def _extents(self) -> tuple[Int64, Int64]:
         """Returns the earliest and the latest time in each row."""

@@ -19,7 +19,7 @@ from tracekit.trace.assemble import advances, file_order
 from tracekit.trace.columns import Column
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess, guesses_among, in_every_reading
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import MAY_BE_TORN, Trace
 
 MILLISECOND = 10**6
 Pairs = tuple[Int64, Int64]
@@ -119,7 +119,7 @@ def equal_rows(trace: Trace, pairs: Pairs) -> Pairs:
 
 def _made_up(trace: Trace) -> set[str]:
     """The columns that a reader numbers itself, so that they differ even between equal lines."""
-    names = {"line", "index"} if _counts_lines(trace) else {"line"}
+    names = {"line", "index", MAY_BE_TORN} if _counts_lines(trace) else {"line", MAY_BE_TORN}
     op, line = trace.get("op"), trace.get("line")
     if op is not None and line is not None and (line.values[1:] == line.values[:-1]).any():
         names.add("op")  # One line gave both the call and its response.

@@ -38,6 +38,9 @@ CSV_ESCAPED = "tracekit.escaped"
 RUN_SEQ = "tracekit.seq"
 """The column in which a part keeps each event's `seq` in the whole run. Events are named by it."""
 
+MAY_BE_TORN = "may_be_torn"
+"""In the events of a last line without a line feed, the name of the field that it ends in (`tracekit.trace.torn`)."""
+
 NOT_AN_EVENT = "not a history line"
 NO_EVENT = "other output"
 NOT_MATCHED = "the expression finds no event here"

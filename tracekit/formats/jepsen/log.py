@@ -9,7 +9,7 @@ from pathlib import Path
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, difference, isin
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.excerpt import Excerpt
@@ -22,6 +22,7 @@ from tracekit.formats.jepsen.store import with_test
 from tracekit.formats.json_columns import BYTES_PER_STEP, Source
 from tracekit.formats.matches import find_all, texts_at
 from tracekit.formats.text import (
+    DAMAGED,
     Clues,
     coded,
     constant,
@@ -33,7 +34,7 @@ from tracekit.formats.text import (
 )
 from tracekit.kernels.engine import kernels
 from tracekit.trace.assemble import assemble
-from tracekit.trace.columns import AnyColumn, Column
+from tracekit.trace.columns import AnyColumn, Column, matching
 from tracekit.trace.join import index_from_line_order
 from tracekit.trace.schema import REQUIRED
 from tracekit.trace.trace import NOT_AN_EVENT, Trace
@@ -64,6 +65,7 @@ CLUES = Clues(
     may_be_torn=True,
 )
 """The analysis at the end of a log quotes operations, as maps."""
+SECOND_OPERATION = r"(?:\d|:nemesis[\w-]*)[ \t]+:(?:invoke|ok|fail|info)[ \t]+:[^\s:]+[ \t]"
 COLON = ord(":")
 
 
@@ -127,8 +129,11 @@ def _history(path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds:
     rest = rejects.unexplained(r"\S")
     rejects.add_many(rest.tolist(), NOT_AN_EVENT, lambda k: _text_of_line(data, feeds, int(rest[k])))
     columns, inferred, bad = _columns(data, spans)
+    double = _with_second_operation(data, spans)
+    bad = difference(bad, double)
     rejects.add_many(lines[bad].tolist(), "the value is not EDN", lambda k: _text_of_line(data, feeds, lines[bad[k]]))
-    kept = np.delete(np.arange(len(spans)), bad)
+    rejects.add_many(lines[double].tolist(), DAMAGED, lambda k: _text_of_line(data, feeds, lines[double[k]]))
+    kept = np.delete(np.arange(len(spans)), np.append(bad, double))
     columns = {
         n: column.take(kept) for n, column in columns.items() if n in (*REQUIRED, "value") or column.present[kept].any()
     }
@@ -142,6 +147,17 @@ def _history(path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds:
     trace = assemble(columns, at=str(path), path=str(path), inferred=(*inferred, index_from_line_order()))
     ellipses = find_ellipses(rejects, lines)
     return with_ellipses(as_partitions(rejects.close(trace, CLUES), ellipses), ellipses)
+
+
+def _with_second_operation(data: bytes, spans: Int64) -> Int64:
+    """Returns the rows whose value or error runs into another operation, because a line feed was lost."""
+    rests = np.stack([spans[:, LINE.groupindex["value"], 0], spans[:, 0, 1]], axis=1)
+    long = np.flatnonzero(rests[:, 1] - rests[:, 0] > len("0 :ok :r"))
+    texts = texts_at(data, rests[long])
+    if texts.texts is None:
+        return long[:0]
+    rows: Int64 = long[matching(texts.texts, SECOND_OPERATION)[texts.values]]
+    return rows
 
 
 def _other_output(rejects: Ledger, operations: Int64) -> Int64:

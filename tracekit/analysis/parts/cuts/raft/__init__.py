@@ -22,10 +22,10 @@ from tracekit.checks.raft.view import Raft
 from tracekit.execution import Execution
 from tracekit.history.operations import client_rows
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import MAY_BE_TORN, Trace
 
 APPLIED, SNAPSHOT = "raft.apply_index", "raft.snapshot_index"
-FOR_WITNESSES = {"name", "source", "line", "time_ns", "true_time_ns"}
+FOR_WITNESSES = {"name", "source", "line", "time_ns", "true_time_ns", MAY_BE_TORN}
 
 
 def _fields(trace: Trace, *prefixes: str) -> set[str]:
