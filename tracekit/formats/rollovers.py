@@ -239,27 +239,30 @@ def restarts(first: Int64, last: Int64, process: Codes, *, has_end: bool) -> lis
         if _starts_over(first, first_rows[process[row:]] < row, bounds[-1], row):
             bounds.append(row)
     stretches = [slice(begin, end) for begin, end in pairwise([*bounds, len(first)])]
-    has_shared = any(np.ptp(process[stretch]) > 0 for stretch in stretches)
+    clients = int(np.count_nonzero(first_rows < len(process)))
+    is_sorted_by_client = np.count_nonzero(np.diff(process)) < clients
     candidates = []
     for earlier, later in pairwise(stretches):
-        ends = int(last[earlier].max()), int(last[later].max())
+        earlier_end, later_end = int(last[earlier].max()), int(last[later].max())
         is_over = has_end or later.stop < len(first)
-        if has_shared:
+        if is_sorted_by_client:  # Many tables are, so only a far shorter second stretch points to a restart.
+            factor = 10 if clients == 2 else 2
+            is_likely = len(stretches) == 2 and is_over and factor * later_end < earlier_end
+        else:
             is_long = min(earlier.stop - earlier.start, later.stop - later.start) >= MANY_LINES
-            is_likely = not (is_long and is_over and 5 * min(ends) >= 4 * max(ends))
-        else:  # This is also how a table looks that is sorted by client.
-            is_likely = len(stretches) == 2 and is_over and 10 * ends[1] < ends[0]
+            end_together = 5 * abs(earlier_end - later_end) <= max(earlier_end, later_end)
+            is_likely = not (is_long and is_over and end_together)
         candidates.append(Restart(later.start, is_likely))
     return candidates
 
 
 def _starts_over(times: Int64, is_known: Bool, begin: int, row: int) -> bool:
-    """Whether the times of the rows from `begin` on fall back by over half at a row, and do so for all processes.
+    """Whether the times of the rows from `begin` on lose two thirds of their gain at a row, for all processes.
 
     is_known: for each row from there on, whether its process has appeared before.
     """
     start, reached = int(times[begin]), int(times[row - 1])
-    if reached <= start or times[row] - start > (reached - start) // 2:
+    if reached <= start or times[row] - start > (reached - start) // 3:
         return False
     return not is_known.any() or bool(times[row + is_known.argmax()] < reached)
 

@@ -21,7 +21,7 @@ from tracekit.mappings.patterns import SecondMatch, compile_second_match, is_ope
 SAMPLE = 200
 """How many records show how a record starts."""
 MAX_START = 60
-GLUE = r"""(?:[\w)\]}>!%]|[A-Za-z]\.|\w["'])"""
+GLUE = r"""(?:[A-SU-Za-z\d)\]}>!%]|\DT|[A-Za-z]\.|\w["'])"""
 """Matches how a line may end, but not what a message puts before a time or a record that it quotes."""
 _UP_TO_TIME = re.compile(r".{0,40}?(?:\d\d:\d\d:\d\d|\b1\d{9})")
 _THREE_WORDS = re.compile(r"\s*\S+\s+\S+\s+\S+")
@@ -64,6 +64,7 @@ class SecondRecords:
         starts = self._starts() if len(texts) else ""
         if not starts:
             return np.zeros(len(texts), np.bool_)
+        before = rf"\S\s.*?{before}"  # The first word is the line's own start.
         found = Expression(f"{before}(?:{starts})", ()).found_in(texts)
         if found.any():
             rest = Expression(f"{before}(?P<rest>(?:{starts}).*)", ("rest",))
