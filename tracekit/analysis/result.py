@@ -6,9 +6,10 @@ The JSON form is a contract, ``tracekit.result/1``; its schema ships as ``tracek
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
+from tracekit.analysis.strength import OperationCount, RuleCount, count_rules
 from tracekit.base.immutable import immutable_value
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution
@@ -105,6 +106,13 @@ class RunResult:
     """What was left out beside the run's files: skipped files, and settings whose paths match nothing."""
     cuts: tuple[Cutting, ...] = field(default=(), kw_only=True)
     """How the run was cut into parts. It is empty if the run was analyzed whole."""
+    operation_count: OperationCount | None = field(default=None, kw_only=True)
+    """How many operations there were, and how many succeeded. None if there are none, or the run was cut into parts."""
+
+    @property
+    def rule_counts(self) -> tuple[RuleCount, ...]:
+        """For each protocol, how many of its rules hold, out of all that tracekit has."""
+        return count_rules(self.checks)
 
     @property
     def required(self) -> tuple[CheckResult, ...]:
@@ -176,5 +184,9 @@ class RunResult:
             "broken_assumption_codes": codes_json(self.broken_assumptions),
             "again": self.again,
             "ladder": self.ladder,
+            "strength": {
+                "rules": [asdict(rules) for rules in self.rule_counts],
+                "operations": None if self.operation_count is None else asdict(self.operation_count),
+            },
             "checks": [c.to_json() for c in self.checks],
         }

@@ -10,6 +10,7 @@ from dataclasses import replace
 from tracekit.analysis.blame import assign_blame
 from tracekit.analysis.request import Request, require_examined
 from tracekit.analysis.result import RunResult, TraceSummary
+from tracekit.analysis.strength import count_operations
 from tracekit.analysis.weighing import guesses_of_run, weigh
 from tracekit.base import shell
 from tracekit.base.arrays import unique
@@ -98,6 +99,7 @@ def conclude(
         tool=TOOL,
         again=execution.trace.run.command and shell.requoted(execution.trace.run.command),
         notes=execution.trace.notes,
+        operation_count=count_operations(execution, results),
     )
 
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import groupby
 
+from tracekit.analysis.result import RunResult
+from tracekit.analysis.strength import OperationCount, RuleCount
 from tracekit.base.words import count
 from tracekit.checks.consistency.ladder import FAMILIES, implied
 from tracekit.report.measurements import examined
@@ -25,6 +27,48 @@ NAMED_MONITORS = 4
 TELLING_UNITS = ("operations", "keys", "transactions", "elections", "commits")
 
 
+def verdict_line(result: RunResult, *, with_sizes: bool = False) -> str:
+    """The `tally`, or for a pass what holds and how strong that is. with_sizes: also say how much was examined."""
+    if result.verdict is not Verdict.HOLDS:
+        return tally(result.required)
+    return "; ".join([name_held(result, with_sizes=with_sizes), *_about_operations(result.operation_count)])
+
+
+def name_held(result: RunResult, *, with_sizes: bool) -> str:
+    """Names the required checks that hold, whatever the verdict is."""
+    held = [check for check in result.required if check.verdict is Verdict.HOLDS]
+    return what_holds([check.check for check in held], held if with_sizes else (), result.rule_counts)
+
+
+def caveats(result: RunResult) -> str:
+    """Only what limits a pass: ``3 of 17 Raft rules; 25 of 643 operations succeeded``. It may be empty."""
+    partial = [_rules(rules) for rules in result.rule_counts if 0 < rules.held < rules.total]
+    return "; ".join([*partial, *_about_operations(result.operation_count)])
+
+
+def _rules(rules: RuleCount) -> str:
+    number = f"{rules.held} of {rules.total}" if rules.held < rules.total else rules.total
+    return f"{number} {FAMILY_NAMES.get(rules.family, rules.family)} rules"
+
+
+def _about_operations(operations: OperationCount | None) -> list[str]:
+    """Says nothing if all succeeded and were checked, and no fault lasted."""
+    if operations is None:
+        return []
+    phrases = []
+    during = operations.during_faults
+    if operations.succeeded < operations.total:
+        share = f"{operations.succeeded:,} of {count(operations.total, 'operation')} succeeded"
+        if during is not None and operations.succeeded:
+            share += f", {during:,} during faults" if during else ", none during faults"
+        phrases.append(share)
+    elif during is not None:
+        phrases.append(f"{count(during, 'operation') if during else 'no operation'} succeeded during faults")
+    if unchecked := operations.unchecked:
+        phrases.append(f"{count(unchecked, 'call')} not checked: no model knows {'it' if unchecked == 1 else 'them'}")
+    return phrases
+
+
 def tally(required: Sequence[CheckResult]) -> str:
     """``linearizable, 17 Raft rules, vector clocks``, or ``1 of 15 required checks violated, 1 unknown``."""
     judged = [check for check in required if check.verdict is not Verdict.NOT_APPLICABLE]
@@ -38,10 +82,11 @@ def tally(required: Sequence[CheckResult]) -> str:
     return f"{undecided} of {checks} unknown" if undecided else what_holds([check.check for check in judged])
 
 
-def what_holds(names: Sequence[str], counted: Sequence[CheckResult] = ()) -> str:
+def what_holds(names: Sequence[str], counted: Sequence[CheckResult] = (), rule_counts: Sequence[RuleCount] = ()) -> str:
     """Names the checks briefly: the strongest consistency models, then each protocol's rules, then clocks.
 
     counted: their results, to add how much was examined: ``17 Raft rules (7 elections, 1,747 commits)``.
+    rule_counts: to say how many rules the protocols have: ``3 of 17 Raft rules``.
     """
     strongest = [name for name in names if not any(name in implied(other) for other in names)]
 
@@ -51,13 +96,18 @@ def what_holds(names: Sequence[str], counted: Sequence[CheckResult] = ()) -> str
     phrases: list[str] = []
     for family, group in groupby(sorted(strongest, key=rank), key=_family):
         members = list(group)
-        if family in FAMILIES:
+        rules = next((rules for rules in rule_counts if rules.family == family), None)
+        if rules is not None:
+            own = [members[0] if len(members) == 1 else _rules(rules)]
+        elif family in FAMILIES:
             own = [name.partition(".")[2] for name in members]
         elif len(members) == 1 or family in BACKGROUND or (family == "monitor" and len(members) <= NAMED_MONITORS):
             own = [CHECK_NAMES.get(name, name) for name in members]
         else:
             own = [f"{len(members)} {FAMILY_NAMES.get(family, family)} rules"]
         size = _size([check for check in counted if check.check in members])
+        if rules is not None and len(members) == 1:
+            size = ", ".join(filter(None, [_rules(rules), size]))
         if size and not (phrases and family in BACKGROUND):
             own[-1] += f" ({size})"
         phrases += own

@@ -14,7 +14,7 @@ from tracekit.base.statements import Assumed, code_of
 from tracekit.base.words import as_sentence, clean, count, wrapped
 from tracekit.report.accounts import SHOWN_INPUTS, describe_accounts
 from tracekit.report.finding import Style, finding, plain, sentences
-from tracekit.report.headline import tally, what_holds
+from tracekit.report.headline import name_held, verdict_line
 from tracekit.report.measurements import NOTHING_EXAMINED, extent, faults, measured, notable, undecided
 from tracekit.report.waterfall import waterfalls
 from tracekit.results import CheckResult, Verdict, Violation
@@ -52,7 +52,7 @@ def render(result: RunResult, style: Style = plain, verbose: bool = False, width
 def outline(result: RunResult) -> str:
     """The result in at most five lines: the verdict, and the first checks that do not hold."""
     failed = _failed_checks(result)
-    first = f"Result {result.verdict.upper()}: {tally(result.required)}, {count(result.trace.events, 'event')}"
+    first = f"Result {result.verdict.upper()}: {verdict_line(result)}, {count(result.trace.events, 'event')}"
     lines = [clean(first)]
     lines += [textwrap.shorten(clean(f"{c.check}: {gist(c)}"), WIDTH + 16, placeholder=" ...") for c in failed[:3]]
     lines += [f"and {len(failed) - 3} more"] if len(failed) > 3 else []
@@ -62,7 +62,7 @@ def outline(result: RunResult) -> str:
 def headline(result: RunResult) -> str:
     """The result in one line."""
     failures = (clean(f"{c.check} is {c.verdict}: {gist(c)}") for c in _failed_checks(result))
-    return next(failures, tally(result.required))
+    return next(failures, verdict_line(result))
 
 
 def gist(check: CheckResult) -> str:
@@ -94,8 +94,7 @@ def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: boo
     holds = [c for c in required if c.verdict is Verdict.HOLDS]
     blocks = [_head(result, width)]
     if len(violated) + len(unknown) != 1:  # A single check's own heading says as much.
-        words = tally(required) if result.verdict is not Verdict.HOLDS else _held(holds)
-        blocks.append(_verdict_block(result.verdict, words, style, width))
+        blocks.append(_verdict_block(result.verdict, verdict_line(result, with_sizes=True), style, width))
     blocks += _violated_blocks(violated, style, width, verbose, brief)
     blocks += [
         _unknown_block(checks[0], style, width)
@@ -113,15 +112,11 @@ def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: boo
         room = HEALTHY_LINES - len("\n".join(filter(None, [*blocks, *closing])).splitlines())
         room = room if room > 0 else 2 * NOTABLE_LINES  # It is too long anyway.
         return "\n".join(filter(None, [*blocks, _notable_block(result, width, room), *closing]))
-    also = _labelled_block("HOLDS", [_held(holds)], width) if holds and not result else ""
+    also = _labelled_block("HOLDS", [name_held(result, with_sizes=True)], width) if holds and not result else ""
     room = 2 if brief else NOTABLE_LINES if result.verdict is Verdict.VIOLATED else 3 * NOTABLE_LINES
     blocks += requests
     blocks.append("\n".join(filter(None, [also, _notable_block(result, width, room), *closing])))
     return "\n\n".join(filter(None, blocks))
-
-
-def _held(holds: Sequence[CheckResult]) -> str:
-    return what_holds([check.check for check in holds], holds)
 
 
 def _verdict_block(verdict: Verdict, words: str, style: Style, width: int) -> str:

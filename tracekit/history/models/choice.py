@@ -264,6 +264,11 @@ def has_known_call(operations: Operations) -> bool:
     return not recorded_functions(operations).isdisjoint(_known_functions())
 
 
+def unknown_functions(operations: Operations) -> frozenset[str]:
+    """The names of a history's calls that no built-in model supports."""
+    return recorded_functions(operations) - _known_functions()
+
+
 def _known_functions() -> set[str]:
     return {name for model in MODELS.values() for name in model.functions or ()}
 

@@ -10,6 +10,7 @@ from tracekit.base import shell
 from tracekit.base.words import clean, count, wrapped
 from tracekit.report.ci.outcome import CheckedRun, Outcome, Status
 from tracekit.report.finding import Style
+from tracekit.report.headline import caveats
 from tracekit.report.terminal import LABEL, render
 
 FEW_RUNS = 3
@@ -27,7 +28,7 @@ def defuse(text: str) -> str:
 def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width: int) -> str:
     """Describes one of `among` runs. Known violations are only named, so that new ones stand out."""
     if run.status is Status.HOLDS and among > FEW_RUNS and not verbose:
-        return _labelled(run.status, run.name, style)
+        return _labelled(run.status, f"{run.name}   {caveats(run.result)}".rstrip(), style)
     known = run.status is Status.ACCEPTED and not verbose
     blocks = [f"\n== {run.name}"] if among > 1 else [run.name] if known else []
     if not known:

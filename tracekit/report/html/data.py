@@ -24,7 +24,7 @@ from tracekit.order.matching import Origin
 from tracekit.registry import checks
 from tracekit.report.accounts import describe_accounts
 from tracekit.report.divergence import Divergence
-from tracekit.report.headline import tally
+from tracekit.report.headline import verdict_line
 from tracekit.report.html import overview
 from tracekit.report.html.allowed import explanations
 from tracekit.report.html.article import Article
@@ -179,7 +179,7 @@ class Report:
     @cached_property
     def headline(self) -> str:
         """The reason for the verdict, in one line."""
-        return tally(self.result.required)
+        return verdict_line(self.result)
 
     @property
     def read(self) -> list[str]:
