@@ -156,7 +156,7 @@ class Layout:
     encoding: if it is empty, the file is UTF-8 or has a byte-order mark.
     templates: by the column to which they apply.
     keep_colours: whether ANSI color codes stay in the lines, because a pattern refers to them.
-    pattern_text: `pattern` as it was written.
+    pattern_text: `pattern` as a person wrote it. A draft's is too loose for a second match to mean anything.
     """
 
     kind: str
@@ -474,7 +474,8 @@ class _Parser:
             if not isinstance(ignore, str | None):
                 raise self.invalid("ignore", ignore, "a regular expression")
             rest = None if ignore is None else self.pattern(ignore, self.at("ignore"))
-            return Layout("text", pattern=pattern, ignore_rest=rest, pattern_text=text["pattern"], **shared)
+            written = "" if raw.get("drafted") else text["pattern"]
+            return Layout("text", pattern=pattern, ignore_rest=rest, pattern_text=written, **shared)
         if csv is None:
             return Layout("jsonl", **shared)
         delimiter = csv.get("delimiter", "") if isinstance(csv, dict) else None
