@@ -24,7 +24,6 @@ from tracekit.base.threads import Task, parallel_map
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.captures import SLICE, bytes_of, values_of_key
-from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.json_fields import REPEATED_KEY, repeated_keys
 from tracekit.formats.text import (
     CLOSES_QUOTE,
@@ -418,11 +417,11 @@ def _text(
         others &= ~ignored
     records = _only(texts, matched)
     captures = _only(captures, numbers_of(captures.is_valid()))
-    excerpt = rejects.excerpt if isinstance(rejects, Ledger) else Excerpt()
-    search = SecondRecords(layout, _first_names([*paths, PAIRS]), records, excerpt)
     damaged = np.zeros(len(lines), np.bool_)
-    damaged[matched] = search.in_records(lines[matched])
-    damaged[ignored] = search.in_ignored(_only(texts, ignored))
+    if isinstance(rejects, Ledger):  # Otherwise a mapping is being drafted, and uses no column yet.
+        search = SecondRecords(layout, _first_names([*paths, PAIRS]), records, rejects.excerpt)
+        damaged[matched] = search.in_records(lines[matched])
+        damaged[ignored] = search.in_ignored(_only(texts, ignored))
     _skip_lines(ignored & ~damaged, lines, texts, rejects, IGNORED)
     _skip_lines(damaged, lines, texts, rejects, DAMAGED)
     rejects.doubt(lines[others])

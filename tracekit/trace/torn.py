@@ -67,7 +67,8 @@ def with_torn_line(trace: Trace, lines: Int64, recent: Mapping[int, str]) -> Tra
 
 def with_marks_of(pieces: Sequence[Trace], whole: Trace) -> Trace:
     """Carries the marks over from files that were read singly to the log that was put together from them."""
-    source, line, marks = whole.get("source"), whole.get("line"), {}
+    source, line = whole.get("source"), whole.get("line")
+    marks: dict[int, str] = {}
     if source is None or source.texts is None or line is None:
         return whole
     for piece in pieces:
