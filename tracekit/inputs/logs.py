@@ -21,7 +21,6 @@ from tracekit.inputs.tables import as_file, is_declared
 from tracekit.registry import formats
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import Alternative, Guess, in_every_reading
-from tracekit.trace.torn import with_marks_of
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
@@ -119,6 +118,7 @@ class Logs:
     def _with_rotated(self, files: Mapping[str, Path], outcomes: dict[Paths, Outcome]) -> dict[Paths, Outcome]:
         """Reads the files again if some are the pieces of a rotated log."""
         from tracekit.inputs.rotation import confirmed, continued, named_alike
+        from tracekit.trace.torn import with_marks_of
 
         rotated = {}
         for candidate in named_alike({path: file for path, file in files.items() if file.is_file()}):
