@@ -118,6 +118,7 @@ class Logs:
     def _with_rotated(self, files: Mapping[str, Path], outcomes: dict[Paths, Outcome]) -> dict[Paths, Outcome]:
         """Reads the files again if some are the pieces of a rotated log."""
         from tracekit.inputs.rotation import confirmed, continued, named_alike
+        from tracekit.trace.torn import with_marks_of
 
         rotated = {}
         for candidate in named_alike({path: file for path, file in files.items() if file.is_file()}):
@@ -144,7 +145,9 @@ class Logs:
             elif log.is_doubtful or log.may_be_nodes:
                 again |= {path: _as_own_log(piece, whole[0], log) for path, piece in pieces.items()}
             else:
-                again[paths] = [self._as_one_log(trace, log) for trace in whole]
+                singly = [trace for piece in pieces.values() if isinstance(piece, list) for trace in piece]
+                mark = partial(in_every_reading, partial(with_marks_of, singly))
+                again[paths] = [self._as_one_log(mark(trace), log) for trace in whole]
         return dict(sorted(again.items(), key=lambda entry: list(files).index(entry[0][0])))
 
     def _as_one_log(self, trace: Trace, log: Rotated) -> Trace:
