@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 from fnmatch import fnmatchcase
 
+from tracekit.analysis.excuses import is_excused
 from tracekit.base import shell
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
@@ -79,8 +80,7 @@ class Request:
         """Gives each result its name, and says whether it decides and what that rests on."""
         labelled = []
         for name, result in results.items():
-            is_excused = result.verdict is Verdict.UNKNOWN and execution.trace.run.may_not_decide(name)
-            decides = name in required and (name in self.named or not is_excused)
+            decides = name in required and (name in self.named or not is_excused(name, result, execution.trace.run))
             guesses = self.guesses(name, execution) if decides else ()
             labelled.append(replace(result, check=name, required=decides, rests_on=(*result.rests_on, *guesses)))
         return labelled
@@ -106,6 +106,7 @@ class Request:
 
 def require_examined(request: Request, results: Sequence[CheckResult], execution: Execution) -> list[CheckResult]:
     """Adds an UNKNOWN for whatever is asked for by name and examined nothing. Other checks must not pass for it."""
+    results = _withdraw_excuses(request, results, execution)
     ran = {result.check: result for result in results}
     answered = _answered(results)
     wishes = dict(request.patterns)
@@ -122,6 +123,17 @@ def require_examined(request: Request, results: Sequence[CheckResult], execution
     if _any_holds(results):
         missed += _undeclared(request, ran, execution)
     return list((ran | {result.check: result for result in missed}).values())
+
+
+def _withdraw_excuses(request: Request, results: Sequence[CheckResult], execution: Execution) -> Sequence[CheckResult]:
+    """Lets an excused check decide after all, if weighing has given it a reason that is not excused."""
+    run = execution.trace.run
+    unknown = [result for result in results if result.verdict is Verdict.UNKNOWN and not result.required]
+    names = {r.check for r in unknown if run.may_not_decide(r.check) and not is_excused(r.check, r, run)}
+    if not names:
+        return results
+    names &= request.choose(request.applicable(execution), execution)[1]
+    return [replace(result, required=True) if result.check in names else result for result in results]
 
 
 def _answered(results: Sequence[CheckResult]) -> set[str]:

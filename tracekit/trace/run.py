@@ -30,7 +30,8 @@ class Run:
     n, f: how many processes run the protocol, and how many of them may be faulty.
     byzantine: processes known not to follow the protocol. Rules apply only to the others.
     claims: globs of the checks that the run promises to pass. None means undeclared; an empty tuple claims nothing.
-    undecidable: globs of checks that this kind of recording may lack evidence for. If unknown, they do not count.
+    undecidable: globs of checks that this kind of recording may lack evidence for. They do not count if they are
+        UNKNOWN for that reason alone.
     unsure, unread: open questions of a mapping. While `unsure` has one, no check is violated. While `unread` has one,
         no check holds.
     model: the sequential specification of the recorded operations, such as ``kv``.

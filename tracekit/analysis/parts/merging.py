@@ -9,6 +9,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from operator import itemgetter
 
+from tracekit.analysis.excuses import is_excusable, make_inexcusable
 from tracekit.analysis.parts.scratch import Block
 from tracekit.base.statements import Assumed, Statement, Why, code_of, facts_of
 from tracekit.base.words import listed
@@ -98,6 +99,7 @@ class Merged:
 
     def doubt(self, reason: str, *steps: str) -> None:
         """Notes why the check cannot be said to hold. Its violations stand."""
+        reason = make_inexcusable(reason)  # The whole run may not have this doubt.
         self.sums = replace(self.sums, reasons=_few((reason,), self.sums.reasons), tried=_few(steps, self.sums.tried))
 
     def excuse(self, reason: Statement) -> None:
@@ -117,6 +119,8 @@ class Merged:
         if self.held or (self.parts > 1 and result.suspected):
             reasons = tuple(reason for reason in result.reasons if code_of(reason) != Why.NOTHING_EXAMINED)
             result = replace(result, reasons=reasons, tried=result.tried if reasons or self.parts == 1 else ())
+        if self.held:  # This kind of log has the evidence, so the split may be why another part lacks it.
+            result = replace(result, reasons=tuple(map(make_inexcusable, result.reasons)))
         if self.parts > 1 and re.search(r"\d", result.method):
             result = replace(result, method=f"{result.method} (in the first part)")
         for choices in self.assumed.values():
@@ -145,9 +149,15 @@ def _choice(statement: str) -> str:
 
 
 def _few(first: Sequence[str], second: Sequence[str]) -> tuple[str, ...]:
-    """The statements that differ in more than their numbers. Beyond a few, only those with a new code are kept."""
-    kept: dict[str, str] = {}
+    """The statements that differ in more than their numbers. Beyond a few, only those of a new sort are kept."""
+    kept: dict[tuple[str, bool], str] = {}
     for statement in (*first, *second):
-        if len(kept) < MAX_STATEMENTS or code_of(statement) not in map(code_of, kept.values()):
-            kept.setdefault(re.sub(r"\d[\d,.]*", "", statement), statement)
+        if len(kept) < MAX_STATEMENTS or _sort_of(statement) not in map(_sort_of, kept.values()):
+            wording = re.sub(r"\d[\d,.]*", "", statement)
+            kept.setdefault((wording, is_excusable(statement)), statement)
     return tuple(kept.values())
+
+
+def _sort_of(statement: str) -> tuple[str, bool]:
+    """What a verdict can depend on."""
+    return code_of(statement), is_excusable(statement)

@@ -1,0 +1,36 @@
+"""Decides when an UNKNOWN check does not count against a run.
+
+A run lists the checks that its kind of log may lack evidence for (`Run.undecidable`). That excuses only the lack of
+evidence. If the evidence may be in the log, and the analysis did not get to it, the check still prevents a pass.
+"""
+
+from __future__ import annotations
+
+from tracekit.base.statements import Statement, Why, code_of, facts_of
+from tracekit.results import CheckResult, Verdict
+from tracekit.trace.run import Run
+
+LACK_OF_EVIDENCE = frozenset({
+    Why.FIELD_MISSING, Why.EVENTS_MISSING, Why.ORDER_UNKNOWN, Why.CLOCKS_DIFFER, Why.UNDECLARED, Why.NOT_SETTLED,
+    Why.NOTHING_EXAMINED,
+})  # fmt: skip
+"""The reasons which say that something was never recorded. No other reason is excused."""
+
+
+def is_excused(name: str, result: CheckResult, run: Run) -> bool:
+    """Whether a check is UNKNOWN only because its evidence is missing, as the run says that it may be."""
+    if result.verdict is not Verdict.UNKNOWN or not run.may_not_decide(name):
+        return False
+    return all(map(is_excusable, result.reasons))
+
+
+def is_excusable(reason: str) -> bool:
+    """Whether a reason is a lack of evidence. One with the fact ``excusable=False`` is not, whatever its code."""
+    return code_of(reason) in LACK_OF_EVIDENCE and bool(facts_of(reason).get("excusable", True))
+
+
+def make_inexcusable(reason: str) -> str:
+    """Marks a reason that reads like a lack of evidence, but may come from the way in which the run was analyzed."""
+    if not isinstance(reason, Statement) or not is_excusable(reason):
+        return reason
+    return Statement(reason.code, reason, **{**reason.facts, "excusable": False})
