@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import field
+from fnmatch import fnmatchcase
 from typing import Any
 
 import numpy as np
@@ -15,7 +16,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize
-from tracekit.base.immutable import immutable
+from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Assumed, Statement
 from tracekit.checks.rules.timeline import splitmix64
 from tracekit.execution import Execution
@@ -129,6 +130,26 @@ class Window:
     is_live: bool
 
 
+@immutable_value
+class Forgotten:
+    """Something that a window may lack. A new event that touches it prevents a pass of all checks of the cut.
+
+    Attributes
+    ----------
+    what: how a reason calls it, such as ``an old entry``.
+    exempt: the checks that can do without it, by their full names. Each needs an argument and a test.
+    may_explain: globs of the checks whose violation at such an event does not count. Other violations stand.
+    """
+
+    what: str
+    exempt: tuple[str, ...] = ()
+    may_explain: tuple[str, ...] = ("*",)
+
+    def explains(self, check: str) -> bool:
+        """Whether it may explain a violation of a check."""
+        return any(fnmatchcase(check, glob) for glob in self.may_explain)
+
+
 @immutable
 class Carry:
     """What a window hands on. The kept rows are all the state that there is. Each array is a mask of rows.
@@ -137,8 +158,7 @@ class Carry:
     ----------
     keep: the rows that later events may depend on.
     open: the rows that a later event has yet to settle, such as a send in flight. They are kept, and judged again.
-    behind: by a glob of checks, the rows that refer to something that is not in the window. A new one makes these
-        checks unknown, and a violation at it does not count.
+    touches: the rows that refer to each thing that is not in the window.
     spare: kept rows that may explain a later event, but may also have had their effect already. They are consulted
         only if there is a violation without them. If they explain it, the result is unknown.
     blank: by column of single values, the kept rows that lose their value, because it would mislead out of context.
@@ -148,7 +168,7 @@ class Carry:
 
     keep: Bool
     open: Bool | None = None
-    behind: Mapping[str, Bool] = field(default_factory=dict)
+    touches: Mapping[Forgotten, Bool] = field(default_factory=dict)
     spare: Bool | None = None
     blank: Mapping[str, Bool] = field(default_factory=dict)
     retract: Mapping[str, Bool | None] = field(default_factory=dict)

@@ -12,7 +12,7 @@ from fnmatch import fnmatchcase
 
 import numpy as np
 
-from tracekit.analysis.parts.cut import Carry, InTime, Window
+from tracekit.analysis.parts.cut import Carry, Forgotten, InTime, Window
 from tracekit.analysis.parts.judging import Findings, Job, add_findings, collect_garbage, findings_of, judge
 from tracekit.analysis.parts.merging import Merged, identity
 from tracekit.analysis.parts.rows import (
@@ -147,10 +147,9 @@ class Windows:
         results = self._judge_new(rows, execution, deferred, job, final)
         if self.cut.keeps_whole_run:
             results = {name: _postpone(result, execution.trace, still_open) for name, result in results.items()}
-        for glob, behind in carry.behind.items():
-            for name in results:
-                if fnmatchcase(name, glob):
-                    results[name] = _doubt_behind(results[name], execution.trace, behind, state == NEW)
+        for forgotten, touching in carry.touches.items():
+            for name in results.keys() - forgotten.exempt:
+                results[name] = _doubt_touch(name, results[name], window, forgotten, touching)
         if self.ids.may_repeat:
             results = {name: replace(one, rests_on=(NEW_IDS, *one.rests_on)) for name, one in results.items()}
         for glob, why in carry.doubts.items():
@@ -289,13 +288,17 @@ def _postpone(result: CheckResult, part: Trace, still_open: Bool) -> CheckResult
     )
 
 
-def _doubt_behind(result: CheckResult, part: Trace, behind: Bool, new: Bool) -> CheckResult:
-    """Makes a result unknown if new rows refer to another window. A violation at such a row does not count."""
-    if not behind.any():
+def _doubt_touch(name: str, result: CheckResult, window: Window, forgotten: Forgotten, touching: Bool) -> CheckResult:
+    """Prevents a pass if new rows touch something forgotten, and withdraws the violations that it may explain."""
+    if not touching.any():
         return result
-    event = part.event(int((behind & new).argmax() if (behind & new).any() else behind.argmax()))
-    why = Statement(Why.OTHER_PART, f"{event} refers to an event that is not in the same part of the run")
-    certain = tuple(violation for violation in result.violations if not behind[_rows_of(violation, part)[-1:]].any())
-    if len(certain) == len(result.violations) and not (behind & new).any():
+    part, new = window.execution.trace, touching & window.new
+    certain = result.violations
+    if forgotten.explains(name):
+        certain = tuple(violation for violation in certain if not touching[_rows_of(violation, part)[-1:]].any())
+    if len(certain) == len(result.violations) and not new.any():
         return result
-    return replace(_suspect(result, (), certain, why), tried=(*result.tried, "keep more events with --horizon"))
+    event = part.event(int(new.argmax() if new.any() else touching.argmax()))
+    why = Statement(Why.OTHER_PART, f"judging {event} needs another part of the run, for {forgotten.what}")
+    steps = dict.fromkeys((*result.tried, "keep more events with --horizon"))
+    return replace(_suspect(result, (), certain, why), tried=tuple(steps))

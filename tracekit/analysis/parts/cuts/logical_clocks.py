@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.analysis.parts.cut import Carry, Cut, InTime, Window, last_of_each
+from tracekit.analysis.parts.cut import Carry, Cut, Forgotten, InTime, Window, last_of_each
 from tracekit.analysis.parts.cuts.choosing import columns, has_ids, stops
-from tracekit.analysis.parts.cuts.messages import beyond, in_flight, mask, with_messages, without_send
+from tracekit.analysis.parts.cuts.messages import SEND, beyond, in_flight, mask, with_messages, without_send
 from tracekit.base.arrays import Bool
 from tracekit.base.statements import Assumed
 from tracekit.checks.clock.hybrid import COARSE, COLUMNS, HybridClocks
@@ -21,10 +21,17 @@ from tracekit.checks.clock.vector import VectorClocks
 
 CHECKS = {"clock.lamport": LamportClocks, "clock.vector": VectorClocks, "clock.hybrid": HybridClocks}
 FIELDS = {LamportClocks: ("lamport",), VectorClocks: ("vclock",), HybridClocks: COLUMNS}
+# Each kind of clock has its own columns, and no check reads those of another.
+TIMESTAMPS = {
+    "clock.lamport": Forgotten("the other Lamport timestamps", exempt=("clock.vector", "clock.hybrid")),
+    "clock.vector": Forgotten("the other vector timestamps", exempt=("clock.lamport", "clock.hybrid")),
+    "clock.hybrid": Forgotten("the other hybrid timestamps", exempt=("clock.lamport", "clock.vector")),
+}
 
 
 def _carry(window: Window) -> Carry:
-    execution, trace, behind = window.execution, window.execution.trace, {"*": without_send(window)}
+    execution, trace = window.execution, window.execution.trace
+    touches = {SEND: without_send(window)}
     keep = window.recent | in_flight(window) | last_of_each(stops(trace), trace.process)
     keep |= _last(window, np.ones(len(trace), np.bool_)) | mask(window, execution.messages.sends[-1:])
     for name, view in CHECKS.items():
@@ -41,8 +48,8 @@ def _carry(window: Window) -> Carry:
             exact = clocks.readable & (clocks.physical == clocks.reading) & (clocks.reading % COARSE != 0)
             keep |= mask(window, np.flatnonzero(exact)[-1:])
             doubtful |= _excused_readings(clocks) & exact.any()
-        behind[name] = beyond(window, doubtful)
-    return Carry(with_messages(window, keep), behind=behind)
+        touches[TIMESTAMPS[name]] = beyond(window, doubtful)
+    return Carry(with_messages(window, keep), touches=touches)
 
 
 def _last(window: Window, chosen: Bool) -> Bool:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.analysis.parts.cut import ByColumn, Carry, Cut, InTime, Labels, Window, labels_of, last_of_each
+from tracekit.analysis.parts.cut import ByColumn, Carry, Cut, Forgotten, InTime, Labels, Window, labels_of, last_of_each
 from tracekit.analysis.parts.cuts.choosing import columns, has_ids
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.checks.channel import Channels
@@ -17,6 +17,7 @@ from tracekit.trace.trace import Trace
 
 IN_FLIGHT_PER_HORIZON, MIN_IN_FLIGHT = 2, 1000
 """How many undelivered messages are kept. Older ones count as lost, so that the kept rows do not grow for ever."""
+SEND = Forgotten("the send of its message")
 
 
 def mask(window: Window, *rows: Int64) -> Bool:
@@ -59,7 +60,7 @@ def _carry(window: Window) -> Carry:
     if declared.get("reliable"):  # Each send needs a receive, which may also be listed before it.
         unsettled = mask(window, messages.undelivered)
         keep |= unsettled | mask(window, messages.orphans)
-    return Carry(with_messages(window, keep), unsettled, {"*": without_send(window)})
+    return Carry(with_messages(window, keep), unsettled, {SEND: without_send(window)})
 
 
 def _newest_received(window: Window) -> Bool:

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.analysis.parts.cut import Carry, Window, last_of_each
+from tracekit.analysis.parts.cut import Carry, Forgotten, Window, last_of_each
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.history import History, history_of
@@ -27,6 +27,7 @@ from tracekit.history.operations import BEGINNING, NEVER, Outcome, client_rows
 NO_FENCE = BEGINNING
 AFTER_UNKNOWN = 8
 """An update whose outcome is unknown usually takes effect soon. So many operations lie between it and a fence."""
+OPERATIONS = Forgotten("the operations that overlap it")
 
 
 def carry_registers(window: Window) -> Carry:
@@ -64,7 +65,7 @@ def carry_registers(window: Window) -> Carry:
     old = time[~window.new]
     late = window.new[operations.row] & (time[operations.row] < (old[-horizon:].min() if len(old) else BEGINNING))
     return Carry(
-        rows_of(keep) | recent, is_fresh, {"*": rows_of(late) | _answers_given_up(window)}, rows_of(spare),
+        rows_of(keep) | recent, is_fresh, {OPERATIONS: rows_of(late) | _answers_given_up(window)}, rows_of(spare),
         retract={"*": None} if late.any() else {},
     )  # fmt: skip
 

@@ -8,14 +8,16 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.analysis.parts.cut import Carry, Cut, InTime, Window, first_of_each, last_of_each
+from tracekit.analysis.parts.cut import Carry, Cut, Forgotten, InTime, Window, first_of_each, last_of_each
 from tracekit.analysis.parts.cuts.choosing import all_or_none, columns, has_ids, having
-from tracekit.analysis.parts.cuts.messages import beyond, mask, with_messages, without_send
+from tracekit.analysis.parts.cuts.messages import SEND, beyond, mask, with_messages, without_send
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.checks.snapshot.reading import CHANNEL_STATE, INIT, MARKER, RECORD, Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED
 from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
+
+SNAPSHOT = Forgotten("an earlier snapshot")
 
 
 def _fits(sample: Execution) -> bool:
@@ -53,8 +55,8 @@ def _carry(window: Window) -> Carry:
     keep |= last_of_each(~s.own[s.positions], trace.process, trace.kind, s.texts("name")[s.positions])
     # Rows of older snapshots would look like unfinished ones. Recent messages may still be delivered again.
     keep = (keep | window.recent) & (kept | (number < 0))
-    behind = without_send(window) | beyond(window, _too_late(window, number, s))
-    return Carry(with_messages(window, keep | unsettled), unsettled | unfinished, {"*": behind})
+    touches = {SEND: without_send(window), SNAPSHOT: beyond(window, _too_late(window, number, s))}
+    return Carry(with_messages(window, keep | unsettled), unsettled | unfinished, touches)
 
 
 def _while_taken(window: Window, kept: Bool, unfinished: Bool) -> Bool:

@@ -1,8 +1,9 @@
 """Cuts for the rules of Raft.
 
 In time, a window hands on the last few terms (`elections`), the end of each log (`logs`), and the messages that tell
-who knew of these (`messages`). `handover` has what the three share. Entries that are applied again much later are
-compared by index instead. Several groups in one run are only judged whole.
+who knew of these (`messages`). `handover` has what the three share, and `forgotten` says which rules can do without
+the rest. Entries that are applied again much later are compared by index instead. Several groups in one run are only
+judged whole.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ import numpy as np
 from tracekit.analysis.parts.cut import ByColumn, Carry, Cut, InTime, Labels, Window, labels_of
 from tracekit.analysis.parts.cuts.choosing import having
 from tracekit.analysis.parts.cuts.raft.elections import hand_on_elections
+from tracekit.analysis.parts.cuts.raft.forgotten import OTHER_GROUP
 from tracekit.analysis.parts.cuts.raft.handover import Handover
 from tracekit.analysis.parts.cuts.raft.logs import hand_on_logs
 from tracekit.analysis.parts.cuts.raft.messages import hand_on_messages
@@ -68,7 +70,7 @@ def _carry(window: Window) -> Carry:
     hand_on_messages(handover)
     handover.keep_causes()
     if not _is_one_group(window.execution):  # The sample did not show the second one.
-        handover.doubt(["*"], np.flatnonzero(handover.new))
+        handover.doubt(OTHER_GROUP, np.flatnonzero(handover.new))
     return handover.carry()
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.analysis.parts.cut import first_of_each, last_of_each
+from tracekit.analysis.parts.cuts.raft import forgotten
 from tracekit.analysis.parts.cuts.raft.handover import Handover, rank_from_top
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.checks.raft.hearsay import known_leaders
@@ -47,7 +48,7 @@ def leaders_known_from(handover: Handover, leaders: Leaders) -> int:
 
 def _hand_on_leaders(handover: Handover) -> None:
     raft, known = handover.raft, known_leaders(handover.raft)
-    handover.doubt_forgotten(["election-safety"], known.at[known.term < leaders_known_from(handover, known)])
+    handover.doubt_forgotten(forgotten.LEADER, known.at[known.term < leaders_known_from(handover, known)])
     for leaders in (known, raft.leaders):
         at = leaders.at[rank_from_top(leaders.term) < _terms(handover)]
         handover.keep(at, (at - 1)[~raft.first[at]])
@@ -74,14 +75,14 @@ def _hand_on_votes(handover: Handover) -> None:
     term = np.append(votes.term, raft.term[states])
     handover.keep(at[rank_from_top(term, who) < _terms(handover)])
     is_vote = np.append(votes.at >= 0, raft.campaigns[states])
-    handover.doubt_forgotten(["one-vote-per-term"], at[is_vote & (term < _floors(handover, who, term, at)[who])])
+    handover.doubt_forgotten(forgotten.VOTE, at[is_vote & (term < _floors(handover, who, term, at)[who])])
     # A response that names no receiver turns out to be a vote only when it arrives.
     unaddressed = votes.at[~handover.new[votes.at] & ~raft.present("peer")[votes.at]]
     if len(unaddressed := unaddressed[raft.named(RESPONSE)[unaddressed] & raft.kind(Kind.SEND)[unaddressed]]):
-        handover.doubt(["vote-up-to-date", "one-vote-per-term"], np.flatnonzero(isin(handover.send_of, unaddressed)))
+        handover.doubt(forgotten.RESPONSE, np.flatnonzero(isin(handover.send_of, unaddressed)))
     for unclear in raft.own_votes[1][~handover.new[raft.own_votes[1]]].tolist():
         same = (votes.voter == raft.process[unclear]) & (votes.term == raft.term[unclear])
-        handover.doubt(["one-vote-per-term"], votes.at[same])
+        handover.doubt(forgotten.VOTE, votes.at[same])
 
 
 def _hand_on_campaigns(handover: Handover) -> None:
@@ -92,7 +93,7 @@ def _hand_on_campaigns(handover: Handover) -> None:
     is_open = (votes.term >= reached[votes.candidate]) & (reached[votes.candidate] >= 0)
     handover.keep_with_future(votes.at[is_open])
     handover.doubt_forgotten(
-        ["leader-quorum"], won.at[won.term < handover.highest(raft.term, ~handover.new)[won.process]]
+        forgotten.ELECTION, won.at[won.term < handover.highest(raft.term, ~handover.new)[won.process]]
     )
     current: Bool = raft.named(RESPONSE) & raft.kind(Kind.RECEIVE) & ((term < 0) | (term >= reached[raft.process]))
     handover.keep(last_of_each(current, raft.process, raft.peer, term, raft.numbers("raft.message_reject")))

@@ -3,27 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.analysis.parts.cut import Carry, Window
+from tracekit.analysis.parts.cut import Carry, Forgotten, Window
 from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.view import Raft
 from tracekit.trace.schema import Kind
 
-OWN_LOG = ("leader-append-only", "truncate-on-conflict", "commit-stability")
-"""The rules about what a server removes from its log."""
-ALL_LOGS = ("log-matching", "leader-completeness", "state-machine-safety", "snapshot-safety")
-"""The rules that compare what different servers have at an index."""
-DECISIONS = ("leader-quorum", "commit-quorum", "commit-current-term", "vote-up-to-date", "configuration-*")
-"""The rules about what a server does with the log and the voters that it has at that moment."""
-
 
 class Handover:
-    """The choices so far. Rules are named without their family.
+    """The choices so far.
 
     Attributes
     ----------
@@ -44,7 +38,7 @@ class Handover:
         self.send_of = np.where(sent >= 0, self.positions[sent], -1)
         self.kept, self.known_by = np.zeros((2, len(self.new)), np.bool_)
         self.blank: dict[str, Bool] = {}
-        self._behind: dict[str, Bool] = {}
+        self._touches: dict[Forgotten, Bool] = {}
         self._retract: dict[str, Bool | None] = {}
         self._doubts: dict[str, Statement] = {}
         self.keep(self.last, self.raft.first)
@@ -107,32 +101,35 @@ class Handover:
         highest[self.raft.process[self.last]] = np.maximum.reduceat(values, np.flatnonzero(self.raft.first))
         return highest
 
-    def doubt(self, rules: Iterable[str], at: Int64) -> None:
-        """Notes that these rules cannot be judged at the new ones among some events."""
-        if len(at := at[self.new[at]]):
-            for rule in rules:
-                self._behind.setdefault(f"raft.{rule}", np.zeros(len(self.new), np.bool_))[self.raft.rows[at]] = True
+    def doubt(self, forgotten: Forgotten, at: Int64, also_exempt: tuple[str, ...] = ()) -> None:
+        """Notes that the new ones among some events touch something that the window lacks.
 
-    def doubt_forgotten(self, rules: Iterable[str], at: Int64) -> None:
+        also_exempt: further rules that can do without it, in this run.
+        """
+        if len(at := at[self.new[at]]):
+            forgotten = replace(forgotten, exempt=(*forgotten.exempt, *also_exempt))
+            self._touches.setdefault(forgotten, np.zeros(len(self.new), np.bool_))[self.raft.rows[at]] = True
+
+    def doubt_forgotten(self, forgotten: Forgotten, at: Int64, also_exempt: tuple[str, ...] = ()) -> None:
         """Like `doubt`, for events that refer to something old. It cannot be missing before anything is forgotten."""
         if self.window.forgot:
-            self.doubt(rules, at)
+            self.doubt(forgotten, at, also_exempt)
 
     def give_up(self, rules: Iterable[str], why: str) -> None:
         """Notes that windows cannot show that these rules hold. They may still find violations."""
-        self._doubts |= {f"raft.{rule}": Statement(Why.OTHER_PART, why) for rule in rules}
+        self._doubts |= {rule: Statement(Why.OTHER_PART, why) for rule in rules}
 
     def retract(self, rules: Iterable[str], events: Bool | None = None) -> None:
         """Notes that the new events may explain earlier violations of these rules: at some events, or anywhere."""
         for rule in rules:
-            if self._retract.get(f"raft.{rule}", True) is not None:
-                self._retract[f"raft.{rule}"] = None if events is None else self._by_row(events)
+            if self._retract.get(rule, True) is not None:
+                self._retract[rule] = None if events is None else self._by_row(events)
 
     def carry(self) -> Carry:
         """The result, by row."""
         blank = {name: self._by_row(events & self.kept) for name, events in self.blank.items()}
         return Carry(
-            self._by_row(self.kept), behind=self._behind, blank=blank, retract=self._retract, doubts=self._doubts
+            self._by_row(self.kept), touches=self._touches, blank=blank, retract=self._retract, doubts=self._doubts
         )
 
     def _by_row(self, events: Bool) -> Bool:

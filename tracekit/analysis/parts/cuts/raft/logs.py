@@ -1,7 +1,7 @@
 """Hands on the end of each server's log, and the entries that were applied last.
 
 All logs are cut off at the same index if possible, so that the checks rebuild them as one tree. A server that has
-fallen far behind keeps its own last entries, and holds back nothing else. If it goes on from there, it is `behind`.
+fallen far behind keeps its own last entries, and holds back nothing else. Going on from there touches old entries.
 """
 
 from __future__ import annotations
@@ -11,8 +11,10 @@ from functools import cached_property
 import numpy as np
 
 from tracekit.analysis.parts.cut import first_of_each, last_of_each
+from tracekit.analysis.parts.cuts.raft import forgotten
 from tracekit.analysis.parts.cuts.raft.elections import leaders_known_from
-from tracekit.analysis.parts.cuts.raft.handover import ALL_LOGS, DECISIONS, OWN_LOG, Handover
+from tracekit.analysis.parts.cuts.raft.forgotten import COMPLETENESS, DECISIONS, MACHINES, OWN_LOG, SNAPSHOTS
+from tracekit.analysis.parts.cuts.raft.handover import Handover
 from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.checks.raft.state import CARRY_ENTRIES
 from tracekit.kernels.raft import LOG_FROM, ROOT, SNAPSHOT
@@ -27,7 +29,8 @@ MAX_SINCE_CONFIGURATION = 4
 RECOMMITTED = 16
 """For this many committed entries it stays known who has heard of them, since a deposed leader may commit them late."""
 LOG_FIELDS = ("log_from", "log_known_from", "snapshot_index", "last_index", "last_term")
-DEPEND_ON_LAG = ("commit-stability", "leader-completeness", "state-machine-safety", "snapshot-safety")
+DEPEND_ON_LAG = ("raft.commit-stability", COMPLETENESS, MACHINES, SNAPSHOTS)
+TRUST_OWN_LOG = (*OWN_LOG, *DECISIONS, COMPLETENESS)
 
 
 def hand_on_logs(handover: Handover) -> None:
@@ -96,7 +99,7 @@ class LogEnds:
         lost = lost[(raft.voters.used[lost] < 0) & outside[lost]]
         if not handover.window.final and len(lost):  # Later windows would trust the voters that were recorded before.
             why = f"the voters of {raft.name(lost[0])} have not been recorded since {raft.event(lost[0])}"
-            handover.give_up(["*-quorum", "configuration-*"], why)
+            handover.give_up(["raft.*-quorum", "raft.configuration-*"], why)
 
     def _bases(self) -> Int64:
         """Shape (names,): the last entry of each log that is forgotten; -1 to keep the log from its beginning."""
@@ -175,13 +178,15 @@ class LogEnds:
         at, start, snapshot = logs.changes.at, logs.spans[:, LOG_FROM], logs.spans[:, SNAPSHOT]
         touched = np.where(start >= 1, start, np.where(snapshot >= 1, snapshot, self.end[at] + 1))
         floor = raft.before(logs.floor)[at]
-        handover.doubt_forgotten([*OWN_LOG, *ALL_LOGS[:2]], at[(touched <= self.forgotten) & (touched < floor)])
-        written = logs.all
-        handover.doubt_forgotten(["log-matching"], written.at[written.index <= self.forgotten + (self.forgotten > 0)])
-        handover.doubt_forgotten(["snapshot-safety"], raft.snapshots.at[raft.snapshots.index <= self.forgotten])
+        rewrites = at[(touched <= self.forgotten) & (touched < floor)]
+        handover.doubt_forgotten(forgotten.OWN_ENTRY, rewrites, self._ignore_logs)
+        written = logs.all[logs.all.index <= self.forgotten + (self.forgotten > 0)]
+        handover.doubt_forgotten(forgotten.ENTRY, written.at, self._ignore_logs)
+        handover.doubt_forgotten(forgotten.SNAPSHOT, raft.snapshots.at[raft.snapshots.index <= self.forgotten])
         if "raft.entry_terms" in raft.trace and handover.is_cut:  # The entry's writer may be in another window.
-            handover.doubt(self._read_logs(*ALL_LOGS), self._detached)
-        handover.doubt(["leader-completeness"], raft.leaders.at[logs.log[raft.leaders.at] < 0])
+            handover.doubt(forgotten.PREFIX, self._detached, self._ignore_logs)
+        if handover.is_cut:
+            handover.doubt(forgotten.COMMITS_BEFORE_TERM, raft.leaders.at[logs.log[raft.leaders.at] < 0])
 
     @cached_property
     def _detached(self) -> Int64:
@@ -193,14 +198,15 @@ class LogEnds:
         detached: Int64 = at[jumps & (term >= 0) & (floor > np.where(snapshot >= 1, snapshot, self.end[at]))]
         return detached
 
-    def _read_logs(self, *rules: str) -> list[str]:
-        """The rules, without the one about state machines if that compares applied entries."""
-        return [rule for rule in rules if rule != "state-machine-safety" or self.raft.appliers < 2]
+    @property
+    def _ignore_logs(self) -> tuple[str, ...]:
+        """The rule about state machines, if several servers record what they apply. It then compares only that."""
+        return (MACHINES,) if self.raft.appliers > 1 else ()
 
     def doubt_old_commits(self) -> None:
         """Finds the commits and the leaders that must be compared with forgotten ones."""
         handover, raft, logs = self.handover, self.raft, self.logs
-        handover.doubt_forgotten(["commit-quorum"], logs.commits.at[logs.commits.index <= self.old_top - RECOMMITTED])
+        handover.doubt_forgotten(forgotten.REPLICAS, logs.commits.at[logs.commits.index <= self.old_top - RECOMMITTED])
         known, leaders = logs.committed, raft.leaders[~handover.new[raft.leaders.at]]
         if not handover.window.forgot or not len(known):
             return
@@ -212,15 +218,15 @@ class LogEnds:
         for at, term in zip(leaders.at.tolist(), leaders.term.tolist(), strict=True):
             late = np.flatnonzero(is_news & (new.term < term))
             unchecked[late] |= (logs.entries(at, index[late]) == -1) | ~logs.sure[at]
-        handover.doubt(["leader-completeness"], new.at[is_news & unchecked])
+        handover.doubt(forgotten.LATER_LEADERS, new.at[is_news & unchecked])
         # A server's forgotten commits are no later than its first kept one.
         first = old[first_of_each(old.floor > 1, raft.process[old.at])]
         is_early = raft.leaders.term <= first.term.max(initial=-1)
-        handover.doubt(["leader-completeness"], raft.leaders.at[is_early])
+        handover.doubt(forgotten.COMMITS_BEFORE_TERM, raft.leaders.at[is_early])
         # A server commits again what it had committed before its restart, and that has been compared.
         before = handover.highest(raft.commit, ~handover.new)[raft.process[new.at]]
         is_old = (np.maximum(new.since, before + 1) <= np.minimum(index, self.forgotten)) & (before < self.forgotten)
-        handover.doubt(self._read_logs(*ALL_LOGS[1:]), new.at[is_old])
+        handover.doubt(forgotten.COMMITTED_ENTRY, new.at[is_old], self._ignore_logs)
         self._doubt_old_installs()
 
     def _doubt_old_installs(self) -> None:
@@ -231,25 +237,25 @@ class LogEnds:
             sent = raft.execution.messages.send_of[raft.rows[installs.at]]
             known = np.maximum(raft.running_max(raft.commit), raft.known_commit)
             told = np.maximum(known[installs.at - 1], np.where(sent >= 0, known[raft.positions[sent]], -1))
-            self.handover.doubt(["snapshot-safety"], installs.at[told < installs.index])
+            self.handover.doubt(forgotten.SNAPSHOT, installs.at[told < installs.index])
 
     def doubt_old_applied(self) -> None:
         """Finds the entries that are applied after the others at their index were forgotten."""
         handover, applied = self.handover, self.raft.applied
         top = int(applied.index[~handover.new[applied.at]].max(initial=0))
-        handover.doubt_forgotten(["state-machine-safety"], applied.at[applied.index < top - self.entries])
+        handover.doubt_forgotten(forgotten.APPLIED_ENTRY, applied.at[applied.index < top - self.entries])
         # A snapshot must meet the entries applied at its index, whichever comes first.
         snapshots = self.raft.snapshots
-        handover.doubt_forgotten(["snapshot-safety"], snapshots.at[snapshots.index < top - self.entries])
-        handover.doubt_forgotten(["snapshot-safety"], applied.at[applied.index <= self.forgotten])
+        handover.doubt_forgotten(forgotten.SNAPSHOT, snapshots.at[snapshots.index < top - self.entries])
+        handover.doubt_forgotten(forgotten.SNAPSHOT, applied.at[applied.index <= self.forgotten])
         again = (
             len(unique(applied.index)) < len(applied)
             or (applied.index < top - self.entries)[handover.new[applied.at]].any()
         )
         if handover.is_cut and self.raft.appliers == 1 and again:  # The rule then compares applied entries only.
-            handover.retract(["state-machine-safety"])
+            handover.retract([MACHINES])
             why = "only one server records what it applies, and it applies some entries more than once"
-            handover.give_up(["state-machine-safety"], f"{why}, so the run cannot be split into time windows")
+            handover.give_up([MACHINES], f"{why}, so the run cannot be split into time windows")
 
     def doubt_after_conflicts(self) -> None:
         """Logs that agree at their ends agree before, which lets windows forget. A conflict ends that."""
@@ -259,13 +265,13 @@ class LogEnds:
         conflicts = np.append(mismatches, committed.where(committed.differ("term", "command")).facts.index)
         if len(conflicts) and self.top > self.entries and not handover.window.final:
             why = f"logs conflict at entry {conflicts.min()}, which later parts of the run no longer have"
-            handover.give_up(["leader-completeness"], why)
+            handover.give_up([COMPLETENESS], why)
         if len(mismatches):  # Earlier windows took an index and a term for the name of one log.
             for at in self._detached[~handover.new[self._detached] & (self.end[self._detached] >= mismatches.min())][
                 :1
             ]:
                 why = f"logs conflict at entry {mismatches.min()}, so the log after {self.raft.event(at)} is not known"
-                handover.give_up([*OWN_LOG, *DECISIONS, "leader-completeness"], why)
+                handover.give_up(TRUST_OWN_LOG, why)
 
     def doubt_refuted(self) -> None:
         """Finds what earlier windows took for certain, and a new event shows to rest on an incomplete recording."""
@@ -273,14 +279,14 @@ class LogEnds:
         old = np.flatnonzero(~handover.new)
         falls = old[(raft.commit[old] < raft.before(raft.commit)[old]) & (raft.commit[old] >= 0) & ~raft.restart[old]]
         if len(falls := falls[raft.may_have_restarted(falls)]):
-            handover.retract(["commit-index-monotonic"], isin(np.arange(len(self.end)), falls))
+            handover.retract(["raft.commit-index-monotonic"], isin(np.arange(len(self.end)), falls))
         since = handover.highest(np.arange(len(self.end)), logs.changed & ~handover.new)[raft.process[old]]
         refuted = old[(old >= since) & (since >= 0) & logs.is_refuted(old)]
         if not len(refuted):
             return
         events: Bool = isin(np.arange(len(self.end)), refuted)
-        handover.retract([*OWN_LOG, *DECISIONS, "leader-completeness"], events)
-        handover.retract(["commit-quorum"], ~handover.new)
+        handover.retract(TRUST_OWN_LOG, events)
+        handover.retract(["raft.commit-quorum"], ~handover.new)
         why = f"a later event shows that the log after {raft.event(refuted[0])} was not as recorded"
         # Forgotten votes and commits may have been judged by that log too.
-        handover.give_up([*OWN_LOG, *DECISIONS, "leader-completeness"], why)
+        handover.give_up(TRUST_OWN_LOG, why)

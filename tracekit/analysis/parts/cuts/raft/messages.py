@@ -5,7 +5,8 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.analysis.parts.cut import first_of_each, last_of_each
-from tracekit.analysis.parts.cuts.raft.handover import ALL_LOGS, DECISIONS, OWN_LOG, Handover, rank_from_top
+from tracekit.analysis.parts.cuts.raft import forgotten
+from tracekit.analysis.parts.cuts.raft.handover import Handover, rank_from_top
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, unique
 from tracekit.checks.raft.state import MESSAGES, ServerStates
 from tracekit.trace.schema import Kind
@@ -84,7 +85,7 @@ def _hand_on_unmatched(handover: Handover, send_of: Int64, name: Int64, position
     sends = raft.shows_in_run(lambda view: view.kind(Kind.SEND))
     orphans = orphans[np.append(sends, sends.any())[raft.peer[orphans]]]
     cycles = positions[raft.execution.happens_before.unordered]
-    handover.doubt([*OWN_LOG, *ALL_LOGS, *DECISIONS], np.append(orphans, cycles))
+    handover.doubt(forgotten.SEND, np.append(orphans, cycles))
 
 
 def _doubt_recorder_order(handover: Handover) -> None:
@@ -96,11 +97,14 @@ def _doubt_recorder_order(handover: Handover) -> None:
         return
     installs = raft.snapshots.at[~raft.snapshots.taken]
     for rule, past, at in (
-        ("leader-quorum", raft.past_votes, raft.leaders.at),
-        ("commit-quorum", raft.logs.past, raft.logs.commits.at),
-        ("snapshot-safety", raft.logs.past, installs),
+        ("raft.leader-quorum", raft.past_votes, raft.leaders.at),
+        ("raft.commit-quorum", raft.logs.past, raft.logs.commits.at),
+        ("raft.snapshot-safety", raft.logs.past, installs),
     ):
-        handover.doubt([rule], at[(at >= past.receipts_unrecorded_from[raft.process[at]]) | (not past.by_messages)])
+        seems_unrecorded = (at >= past.receipts_unrecorded_from[raft.process[at]]) | (not past.by_messages)
+        # Each of these rules asks only about its own sort of event.
+        others = tuple(other for other in forgotten.BY_ORDER if other != rule)
+        handover.doubt(forgotten.RECEIPTS, at[seems_unrecorded], others)
 
 
 def _receipts(raft: ServerStates) -> set[tuple[str, str]]:
