@@ -244,7 +244,7 @@ def _resume(
         if is_named:
             raise
         saved, note = None, f"starting from the beginning, because {error.summary}"
-    if saved and not is_named and (gone := [log.name for log in saved.logs if not _can_resume(log)]):
+    if saved and not is_named and (gone := _replaced_logs(saved.logs)):
         saved, note = None, f"starting from the beginning, because {gone[0]} no longer has the lines read last time"
     if file and saved:
         for log, name in zip(saved.logs, names, strict=True):
@@ -254,6 +254,13 @@ def _resume(
     if note:
         terminal.note(note)
     return saved or fresh, (note,) if note else ()
+
+
+def _replaced_logs(logs: Sequence[Log]) -> list[str]:
+    """The logs whose lines are gone, if this looks like a new run. If some log goes on, the others have lost lines."""
+    gone = [log.name for log in logs if not _can_resume(log)]
+    goes_on = any(log.events and log.name not in gone for log in logs)
+    return [] if goes_on else gone
 
 
 def _can_resume(log: Log) -> bool:

@@ -117,7 +117,8 @@ class Input:
             return self._arrival(None, Chunk(is_closed=True))
         rows = self._feed(b"", True)
         has_ended = self._reader.ended and not has_more
-        lost = "" if has_ended else self.source.state().get("lost", "")  # No line has followed the truncation.
+        # No line has followed a truncation or a deletion, so no chunk has reported it.
+        lost = self.source.describe_loss() if isinstance(self.source, Tail) and not has_ended else ""
         return replace(self._arrival(rows, Chunk(has_more=has_more, lost=lost)), has_ended=has_ended)
 
     def _feed(self, data: bytes, is_last: bool) -> Trace | None:

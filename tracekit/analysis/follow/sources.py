@@ -73,6 +73,16 @@ class Tail:
         """Whether the log has had a file."""
         return bool(self._inode or self._mark) or self._file is not None
 
+    def describe_loss(self) -> str:
+        """Why lines may be missing after those that were read last; empty if nothing suggests that."""
+        if self._lost or self._file is None or not self._mark or self._is_live():
+            return self._lost
+        # A file that is being renamed or compressed can slip through one search.
+        own = self._locate_own() or self._locate_own()
+        if own is None:  # Its writer may have gone on elsewhere, and later files may have vanished unseen.
+            return f"{self.path} was deleted, or moved where it cannot be followed"
+        return f"a rotated file of {self.path} is missing" if self._has_gap_after(own) else ""
+
     def close(self) -> None:
         """Closes its files."""
         for file in (self._file, self._left and self._left[0]):
@@ -117,12 +127,12 @@ class Tail:
         return data.lstrip(b"\0") if is_start else data  # A writer that does not append leaves a hole after truncation.
 
     def _switch(self, path: Path, file: IO[bytes]) -> Chunk:
+        lost, self._lost = self.describe_loss(), ""
         if self._left:
             self._left[0].close()
         self._left = None if self._file is None else (self._file, self._offset)
         own = os.fstat(file.fileno())
         self._file, self._offset, self._mark, self._inode = file, 0, b"", own.st_ino
-        lost, self._lost = self._lost, ""
         return Chunk(has_more=True, file=path, lost=lost)
 
     def _written_late(self) -> str:
@@ -138,7 +148,23 @@ class Tail:
         live = _stat(self.path)
         return self._file is not None and live is not None and os.path.samestat(live, os.fstat(self._file.fileno()))
 
+    def _has_gap_after(self, own: Path) -> bool:
+        """Whether the numbers of the rotated files show that one between this file and the live one is gone."""
+        rotated = list(self._rotated())
+        if own not in rotated:
+            return False
+        live = self.path.with_name(f"{self.path.name}.0")  # As a number, it comes after the newest rotated file.
+        later = {str(path): path for path in (*rotated[rotated.index(own) :], live)}
+        return any(log.missing for log in named_alike(later))
+
     # Finding files
+
+    def _locate_own(self) -> Path | None:
+        """The present name of the open file, or of a copy of it."""
+        path, copy = self._find_copy()
+        if copy is not None:
+            copy.close()
+        return path
 
     def find_position(self) -> bool:
         """After a restart, opens the file that has the bytes which were read last. Returns False if there is none."""
@@ -203,9 +229,7 @@ class Tail:
         mine = self._file and os.fstat(self._file.fileno())
         found = next((path for path, own in stats.items() if mine and os.path.samestat(own, mine)), None)
         if found is None and self._file is not None:
-            found, copy = self._find_copy()
-            if copy is not None:
-                copy.close()
+            found = self._locate_own()
         if found in rotated:
             return rotated[rotated.index(found) + 1 :]
         return [path for path, own in stats.items() if own.st_mtime_ns > self._modified]
