@@ -1,7 +1,7 @@
 """The format ``tracekit.state/2`` is pinned in state-2.json, so that no refactoring changes it by accident.
 
 You may add a class, a code, a cut or a setting to that file. To change or remove one, or to change a class's fields,
-introduce a new format and convert the old one when it is loaded.
+introduce a new format and convert the old one when it is loaded. The one exception is a field in ``ADDED_FIELDS``.
 """
 
 import json
@@ -17,10 +17,11 @@ import pytest
 import tracekit
 from tracekit.analysis.follow import state_1
 from tracekit.analysis.follow.checker import Progress
-from tracekit.analysis.follow.state_encoding import decode, encode, stored_fields
+from tracekit.analysis.follow.state_encoding import ADDED_FIELDS, decode, encode, stored_fields
 from tracekit.analysis.follow.state_names import CLASSES, UNLISTED, name_of_cut
 from tracekit.analysis.parts.cut import Cut
 from tracekit.analysis.parts.cuts import all_cuts
+from tracekit.analysis.parts.traffic import SentIds
 from tracekit.base.statements import Code
 from tracekit.inputs.settings import Settings
 from tracekit.trace.guesses import Alternative
@@ -30,7 +31,9 @@ PINNED = json.loads(Path(__file__).with_name("state-2.json").read_text("utf-8"))
 
 
 def members(kind):
-    return sorted(member.value for member in kind) if issubclass(kind, Enum) else sorted(stored_fields(kind))
+    if issubclass(kind, Enum):
+        return sorted(member.value for member in kind)
+    return sorted(set(stored_fields(kind)) - set(ADDED_FIELDS.get(kind, ())))
 
 
 def reachable(annotation, seen):
@@ -56,6 +59,15 @@ def reachable(annotation, seen):
 def test_stored_classes_keep_their_names_and_fields():
     assert {name: members(kind) for name, kind in CLASSES.items()} == PINNED["classes"]
     assert members(Trace) == PINNED["trace"]
+
+
+def test_added_fields_may_be_missing_and_no_others():
+    kind, stored = encode(SentIds(count=7), [])["object"]
+    old = {name: stored[name] for name in PINNED["classes"][kind]}
+    assert decode({"object": [kind, old]}, []).remembered == 0
+    del old["count"]
+    with pytest.raises(ValueError, match="other fields"):
+        decode({"object": [kind, old]}, [])
 
 
 def test_cuts_keep_their_names():

@@ -16,12 +16,15 @@ import pyarrow as pa
 from tracekit.analysis.follow.state_names import class_named, cut_named, name_of_class, name_of_cut
 from tracekit.analysis.parts.cut import Cut
 from tracekit.analysis.parts.scratch import from_tables, to_table
+from tracekit.analysis.parts.traffic import SentIds
 from tracekit.base.statements import Statement
 from tracekit.trace.guesses import Guess
 from tracekit.trace.trace import Trace
 
 ROW_FIELDS = ("process", "seq", "kind", "kept", "columns", "fragment", "outline")
 """The fields of a trace that go into its Arrow stream, or are not stored."""
+ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {SentIds: ("ranges", "remembered")}
+"""The fields that older states lack. Their defaults must say that nothing is known."""
 
 
 def stored_fields(kind: type[Any]) -> list[str]:
@@ -74,7 +77,8 @@ def decode(value: Any, tables: Sequence[memoryview]) -> Any:
         return [decode(one, tables) for one in values]
 
     def members(kind: type[Any], encoded: Mapping[str, Any]) -> dict[str, Any]:
-        if encoded.keys() != set(stored_fields(kind)):  # A default in place of a missing field could hide a violation.
+        # A default in place of any other missing field could hide a violation.
+        if {*encoded, *ADDED_FIELDS.get(kind, ())} != set(stored_fields(kind)):
             raise ValueError(f"{kind.__name__} has other fields")
         return dict(zip(encoded, each(encoded.values()), strict=True))
 

@@ -206,13 +206,14 @@ def labels_of(trace: Trace, name: str, absent: int = UNREAD) -> Int64:
 
 
 def _hashes(column: Column) -> Int64:
-    numbers = column.values if column.texts is None else np.append(_hash_strings(column.texts), 0)[column.values]
+    numbers = column.values if column.texts is None else np.append(hash_strings(column.texts), 0)[column.values]
     mixed = numbers.astype(np.int64).view(np.uint64) * np.uint64(0x9E3779B97F4A7C15)
     hashes: Int64 = (mixed >> np.uint64(33)).view(np.int64)
     return hashes
 
 
-def _hash_strings(texts: pa.StringArray) -> Int64:
+def hash_strings(texts: pa.StringArray) -> Int64:
+    """A hash of each string that is the same in every process. That of the empty string is 0."""
     _, offset_bytes, data = texts.buffers()
     if not len(texts) or data is None:
         return np.zeros(len(texts), np.int64)

@@ -2,18 +2,19 @@
 
 Windows forget messages, so they cannot tell that an id is used again. A part of a cut by a column has only its own
 messages, so it cannot tell that other sends are missing from the recording. A pass by message id settles both. It is
-made only if a verdict depends on it.
+made only if a verdict depends on it. A live run allows no second pass, so its windows remember the ids.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import numpy as np
 
 from tracekit.analysis.parts.cut import ByColumn, Labels, Window, labels_of
 from tracekit.analysis.parts.dealing import load_part
+from tracekit.analysis.parts.id_ranges import add_to_ranges, are_in_ranges, number_ids
 from tracekit.analysis.parts.judging import Job
 from tracekit.analysis.parts.scratch import Block
 from tracekit.base.arrays import Bool, Int64, isin
@@ -26,6 +27,8 @@ from tracekit.trace.trace import Trace
 
 NEW_IDS = Statement(Assumed.ORDER, "no message id is reused beyond the horizon (assumed)")
 REUSED_IDS = Statement(Why.OTHER_PART, "a message id is reused in a later part of the run")
+MAX_RANGES = 100_000
+"""How many ranges of ids the windows of a live run remember. Later ids are assumed to be new."""
 
 BY_ID = ByColumn(
     "by message, to compare ids",
@@ -45,14 +48,18 @@ class SentIds:
     count: how many ids they took for new. The run has fewer if one was used again.
     highest: the largest id that they have forgotten, if ids are numbers.
     may_repeat: whether some id that they took for new may have been forgotten before.
+    ranges: the ids that a live run has sent, as `add_to_ranges` gives them.
+    remembered: how many of the `count` ids are in `ranges`.
     """
 
     count: int = 0
     highest: int | None = None
     may_repeat: bool = False
+    ranges: Int64 = field(default_factory=lambda: np.empty(0, np.int64))
+    remembered: int = 0
 
     def note(self, window: Window, keep: Bool) -> bool:
-        """Notes the sends of a window. Returns whether one repeats a message whose receipt was judged before."""
+        """Notes the sends of a window. Returns whether one repeats a message that is forgotten, or whose receipt was judged."""
         messages, ids = window.execution.messages, window.execution.trace.get("message")
         if ids is None:
             return False
@@ -60,15 +67,26 @@ class SentIds:
         new, identity = sends[is_new], messages.identity
         known = _by_id(messages, sends[~is_new])[identity[new]]
         fresh = new[~known]
-        if window.forgot and len(fresh):
+        knows_all = window.is_live and self.remembered == self.count
+        if window.forgot and len(fresh) and not knows_all:
             grow = ids.texts is None and self.highest is not None and int(ids.values[fresh].min()) > self.highest
             self.may_repeat |= not grow
-        self.count += int(np.count_nonzero(_by_id(messages, fresh)))
+        distinct = int(np.count_nonzero(_by_id(messages, fresh)))
+        self.count += distinct
+        is_reused = window.is_live and self._remember(number_ids(ids, fresh), distinct)
         if ids.texts is None and not keep.all():
             highest = int(ids.values[sends[~keep[sends]]].max(initial=np.iinfo(np.int64).min))
             self.highest = highest if self.highest is None else max(highest, self.highest)
         judged = messages.receives[~window.new[messages.receives]]
-        return bool(_by_id(messages, judged)[identity[new[known]]].any())
+        return is_reused or bool(_by_id(messages, judged)[identity[new[known]]].any())
+
+    def _remember(self, numbers: Int64, distinct: int) -> bool:
+        """Adds ids that seem new, if there is room. Returns whether one of them was sent before."""
+        is_reused = bool(are_in_ranges(numbers, self.ranges).any())
+        if len(self.ranges) < 2 * MAX_RANGES:
+            self.ranges = add_to_ranges(numbers, self.ranges)
+            self.remembered += distinct
+        return is_reused
 
 
 def _by_id(messages: Messages, rows: Int64) -> Bool:

@@ -28,7 +28,7 @@ from tracekit.analysis.parts.rows import (
 )
 from tracekit.analysis.parts.traffic import NEW_IDS, REUSED_IDS, SentIds
 from tracekit.base.arrays import Bool, Int64
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Statement, Why, facts_of
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.columns import Column
@@ -296,9 +296,11 @@ def _doubt_touch(name: str, result: CheckResult, window: Window, forgotten: Forg
     certain = result.violations
     if forgotten.explains(name):
         certain = tuple(violation for violation in certain if not touching[_rows_of(violation, part)[-1:]].any())
-    if len(certain) == len(result.violations) and not new.any():
+    is_doubted = any(facts_of(reason).get("touches") for reason in result.reasons)
+    if len(certain) == len(result.violations) and (is_doubted or not new.any()):
         return result
     event = part.event(int(new.argmax() if new.any() else touching.argmax()))
-    why = Statement(Why.OTHER_PART, f"judging {event} needs another part of the run, for {forgotten.what}")
+    sentence = f"{event} depends on something that is not in the same part of the run: {forgotten.what}"
+    why = Statement(Why.OTHER_PART, sentence, touches=True)
     steps = dict.fromkeys((*result.tried, "keep more events with --horizon"))
     return replace(_suspect(result, (), certain, why), tried=tuple(steps))

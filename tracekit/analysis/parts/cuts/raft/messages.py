@@ -8,7 +8,7 @@ from tracekit.analysis.parts.cut import first_of_each, last_of_each
 from tracekit.analysis.parts.cuts.raft import forgotten
 from tracekit.analysis.parts.cuts.raft.handover import Handover, rank_from_top
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, unique
-from tracekit.checks.raft.state import MESSAGES, ServerStates
+from tracekit.checks.raft.state import CARRY_ENTRIES, MESSAGES, ServerStates
 from tracekit.trace.schema import Kind
 
 LAST_SENDS, LAST_OF_RAFT = 8, 48
@@ -83,7 +83,12 @@ def _hand_on_unmatched(handover: Handover, send_of: Int64, name: Int64, position
     # The send may be in another window. A client that records no sends is no such case.
     orphans = positions[messages.orphans]
     sends = raft.shows_in_run(lambda view: view.kind(Kind.SEND))
-    orphans = orphans[np.append(sends, sends.any())[raft.peer[orphans]]]
+    may_have_send = np.append(sends, sends.any())[raft.peer[orphans]]
+    # The first entries that arrive in a message show that those of earlier windows arrived without a record.
+    appends = raft.named(CARRY_ENTRIES[0])
+    if handover.window.forgot and not (appends & ~handover.new).any() and (raft.logs.all.index > 1).any():
+        may_have_send |= appends[orphans]
+    orphans = orphans[may_have_send]
     cycles = positions[raft.execution.happens_before.unordered]
     handover.doubt(forgotten.SEND, np.append(orphans, cycles))
 

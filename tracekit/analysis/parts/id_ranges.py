@@ -1,0 +1,42 @@
+"""A compact set of message ids. Most ids end with a counter, so they form a few ranges of consecutive numbers."""
+
+from __future__ import annotations
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.analysis.parts.cut import hash_strings
+from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.trace.columns import Column
+
+COUNTER = r"(?s)^(?P<stem>.*?)(?P<counter>(?:[1-9][0-9]{0,17})?)$"
+
+
+def number_ids(ids: Column, rows: Int64) -> Int64:
+    """A number for the id of each row. A string gets the hash of its stem, plus the counter at its end."""
+    if ids.texts is None:
+        return ids.values[rows].astype(np.int64)
+    import pyarrow.compute as pc
+
+    parts = pc.extract_regex(ids.texts.take(pa.array(ids.values[rows])), COUNTER)
+    digits = pc.utf8_lpad(parts.field("counter"), 1, "0")
+    numbers: Int64 = hash_strings(parts.field("stem")) + digits.cast(pa.int64()).to_numpy()
+    return numbers
+
+
+def are_in_ranges(numbers: Int64, ranges: Int64) -> Bool:
+    """Which numbers lie in one of the ranges. ranges: the first and last number of each, in ascending order."""
+    firsts, lasts = ranges[::2], ranges[1::2]
+    return np.searchsorted(firsts, numbers, side="right") > np.searchsorted(lasts, numbers, side="left")
+
+
+def add_to_ranges(numbers: Int64, ranges: Int64) -> Int64:
+    """Returns the ranges with some more numbers. O(n log n + ranges)."""
+    numbers = unique(numbers[~are_in_ranges(numbers, ranges)])
+    if not len(numbers):
+        return ranges
+    places = np.searchsorted(ranges[::2], numbers)
+    firsts = np.insert(ranges[::2], places, numbers)
+    lasts = np.insert(ranges[1::2], places, numbers)
+    is_apart = firsts[1:] != lasts[:-1] + 1
+    return np.column_stack([firsts[np.append(True, is_apart)], lasts[np.append(is_apart, True)]]).reshape(-1)
