@@ -202,6 +202,9 @@ def _reversals(
         settles = first.verdict is Verdict.UNKNOWN and first.required and second.verdict in DECIDED
         if settles or (first.verdict in other.reverses and _is_reversed(first, second)):
             yield _ambiguity(first, guess, other, _outcome(second))
+        elif first.verdict is Verdict.UNKNOWN and second.required and second.verdict is Verdict.VIOLATED:
+            # It was excused for lack of evidence, but the other reading has the evidence.
+            yield _ambiguity(replace(first, required=True), guess, other, _outcome(second))
     if PASS not in other.reverses:
         return
     # The remaining checks have events only under the other reading. The worst of them speaks for all.

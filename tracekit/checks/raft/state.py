@@ -316,9 +316,8 @@ class ServerStates(Timeline):
         ):
             if odd.any():
                 at = int(np.argmax(odd))
-                reasons[name] = Statement(
-                    Why.FIELD_MISSING, f"{name} is {self.value(name, at)!r} at {self.event(at)}{why}"
-                )
+                sentence = f"{name} is {self.value(name, at)!r} at {self.event(at)}{why}"
+                reasons[name] = Statement(Why.FIELD_MISSING, sentence, excusable=False)
         return reasons
 
 
