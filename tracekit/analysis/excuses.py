@@ -6,9 +6,10 @@ evidence. If the evidence may be in the log, and the analysis did not get to it,
 
 from __future__ import annotations
 
+from tracekit.analysis.weighing import reads
 from tracekit.base.statements import Statement, Why, code_of, facts_of
+from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.run import Run
 
 LACK_OF_EVIDENCE = frozenset({
     Why.FIELD_MISSING, Why.EVENTS_MISSING, Why.ORDER_UNKNOWN, Why.CLOCKS_DIFFER, Why.UNDECLARED, Why.NOT_SETTLED,
@@ -17,11 +18,18 @@ LACK_OF_EVIDENCE = frozenset({
 """The reasons which say that something was never recorded. No other reason is excused."""
 
 
-def is_excused(name: str, result: CheckResult, run: Run) -> bool:
+def is_excused(name: str, result: CheckResult, execution: Execution) -> bool:
     """Whether a check is UNKNOWN only because its evidence is missing, as the run says that it may be."""
-    if result.verdict is not Verdict.UNKNOWN or not run.may_not_decide(name):
+    if result.verdict is not Verdict.UNKNOWN or not execution.trace.run.may_not_decide(name):
         return False
-    return all(map(is_excusable, result.reasons))
+    return all(map(is_excusable, result.reasons)) and not reads(name, _mistyped_columns(execution))
+
+
+def _mistyped_columns(execution: Execution) -> list[str]:
+    """The columns whose values have the wrong type. Checks take them for missing, but the evidence is in the log."""
+    return [
+        name for name, column in execution.trace.columns.items() if execution.unusable(name) and column.present.any()
+    ]
 
 
 def is_excusable(reason: str) -> bool:

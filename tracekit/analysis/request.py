@@ -80,7 +80,7 @@ class Request:
         """Gives each result its name, and says whether it decides and what that rests on."""
         labelled = []
         for name, result in results.items():
-            decides = name in required and (name in self.named or not is_excused(name, result, execution.trace.run))
+            decides = name in required and (name in self.named or not is_excused(name, result, execution))
             guesses = self.guesses(name, execution) if decides else ()
             labelled.append(replace(result, check=name, required=decides, rests_on=(*result.rests_on, *guesses)))
         return labelled
@@ -129,7 +129,7 @@ def _withdraw_excuses(request: Request, results: Sequence[CheckResult], executio
     """Lets an excused check decide after all, if weighing has given it a reason that is not excused."""
     run = execution.trace.run
     unknown = [result for result in results if result.verdict is Verdict.UNKNOWN and not result.required]
-    names = {r.check for r in unknown if run.may_not_decide(r.check) and not is_excused(r.check, r, run)}
+    names = {r.check for r in unknown if run.may_not_decide(r.check) and not is_excused(r.check, r, execution)}
     if not names:
         return results
     names &= request.choose(request.applicable(execution), execution)[1]
