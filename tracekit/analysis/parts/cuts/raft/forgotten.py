@@ -1,7 +1,7 @@
 """What the windows of a Raft run forget, and which rules can do without it.
 
 An event that touches one of these things makes every rule of Raft unknown, also one that is added later. The comments
-give the argument for each exemption, and ``tests/laws/test_windows.py`` compares each with the whole run. One event may
+give the argument for each exemption, and ``tests/laws/test_windows.py`` compares them with whole runs. One event may
 touch several things. A rule must then be exempt from all of them.
 """
 
