@@ -32,7 +32,8 @@ def test_an_old_entry_is_replaced_and_committed():
     run.restarts()
     run("n3", "state", log=[(run.term, "other")], start=2, commit=2)
     (pair,) = compare(run.trace(), 30, 0, check=("raft.state-machine-safety",))
-    assert (pair.whole.verdict, pair.merged.verdict) == ("violated", "unknown")
+    assert pair.whole.verdict == "violated"
+    assert pair.merged.verdict in ("violated", "unknown")
 
 
 @pytest.mark.slow

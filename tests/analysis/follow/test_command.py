@@ -261,3 +261,14 @@ def test_what_cannot_be_followed(arguments, words, capsys):
     append(LOG, rounds(1, 3) + END)
     assert tracekit("analyze", *arguments) == 2
     assert words in capsys.readouterr().err and not states()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("stale", "code"), [([], 3), ([2], 1)])
+def test_a_log_that_is_deleted_is_no_pass_but_its_violation_stands(stale, code):
+    append(LOG, rounds(1, 4, stale=stale))
+    with following(LOG) as run:
+        run.until("following: 12 events")
+        LOG.unlink()
+        assert run.end(signal.SIGINT) == code
+    assert "n1.jsonl was deleted" in run.text

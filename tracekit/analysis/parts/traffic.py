@@ -59,7 +59,7 @@ class SentIds:
     remembered: int = 0
 
     def note(self, window: Window, keep: Bool) -> bool:
-        """Notes the sends of a window. Returns whether one repeats a message that is forgotten, or whose receipt was judged."""
+        """Notes the sends of a window. Returns whether one repeats a forgotten message, or one that was judged."""
         messages, ids = window.execution.messages, window.execution.trace.get("message")
         if ids is None:
             return False
