@@ -42,7 +42,8 @@ def test_an_early_event_happens_again(name, tmp_path):
     path = plant(read_trace(samples.FOLDER / f"{name}.parquet"), f"{name}0", tmp_path / "late.jsonl")
     trace = read_trace(path)
     outcomes(compare(trace, random_rows(trace, 0, (3, 6)), 2))
-    assert not following.compare(path, 0, 2, False)[1]
+    # The late event may explain a violation that was printed before it, so only the verdicts are compared.
+    assert not [wrong for wrong in following.compare(path, 0, 2, False)[1] if "printed in round" not in wrong]
 
 
 @pytest.mark.parametrize(("last", "verdict"), [("m1", "unknown"), ("m99", "holds")])
