@@ -14,7 +14,7 @@ from tracekit.checks.raft.rules.common import (
     VOTE,
     raft_rule,
 )
-from tracekit.checks.raft.state import LEADER, Leaders
+from tracekit.checks.raft.state import Leaders
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.raft.votes import Votes, may_have_voted, votes_in_responses
 from tracekit.checks.rules.answers import YES, unless
@@ -23,7 +23,7 @@ from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
 
-@raft_rule("raft.term-monotonic", "term", TERM, method="recorded terms in program order")
+@raft_rule("raft.term-monotonic", "term", TERM, method="recorded terms in program order", reads=())
 def term_monotonic(raft: Raft) -> Finding:
     """Figure 2: currentTerm increases monotonically."""
     term = raft.numbers(TERM)
@@ -44,7 +44,7 @@ def term_monotonic(raft: Raft) -> Finding:
     return Finding(len(unique(term[term >= 0])) if compared else 0, fell, describe, lambda: fell, locate=np.array)
 
 
-@raft_rule("raft.election-safety", "election", TERM, ROLE, method="leaders by term")
+@raft_rule("raft.election-safety", "election", TERM, ROLE, method="leaders by term", reads=())
 def election_safety(raft: Raft) -> Finding:
     """5.2: at most one leader can be elected in a given term."""
 
@@ -65,7 +65,6 @@ def election_safety(raft: Raft) -> Finding:
         )
 
     known = known_leaders(raft)
-    unstated = np.flatnonzero((raft.role == LEADER) & (raft.before(raft.role) != LEADER) & (raft.term < 0))
     return one(
         "process",
         per=["term"],
@@ -73,12 +72,12 @@ def election_safety(raft: Raft) -> Finding:
         describe=describe,
         examined=len(known),
         certain=known.stated,
-        undecided=unstated,
+        undecided=raft.leads_unknown_term,
         why=Statement(Why.FIELD_MISSING, "the term that it leads is not recorded (raft.term)"),
     )
 
 
-@raft_rule("raft.one-vote-per-term", "vote", VOTE, method="votes by voter and term")
+@raft_rule("raft.one-vote-per-term", "vote", VOTE, method="votes by voter and term", reads=())
 def one_vote_per_term(raft: Raft) -> Finding:
     """5.2: each server votes for at most one candidate in a given term. A candidate votes for itself."""
     (own, unclear), received = raft.own_votes, raft.received_votes
@@ -116,7 +115,7 @@ def one_vote_per_term(raft: Raft) -> Finding:
     )  # fmt: skip
 
 
-@raft_rule("raft.leader-quorum", "election", ROLE, VOTE)
+@raft_rule("raft.leader-quorum", "election", ROLE, VOTE, reads=())
 def leader_quorum(raft: Raft) -> Finding:
     """5.2: a candidate wins an election if it receives votes from a majority of the servers for the same term."""
     won = raft.leaders[raft.leaders.won].by("term")

@@ -5,9 +5,10 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.analysis.parts.cut import first_of_each, last_of_each
-from tracekit.analysis.parts.cuts.raft.handover import ALL_LOGS, DECISIONS, OWN_LOG, Handover, rank_from_top
+from tracekit.analysis.parts.cuts.raft import forgotten
+from tracekit.analysis.parts.cuts.raft.handover import Handover, rank_from_top
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, unique
-from tracekit.checks.raft.state import MESSAGES, ServerStates
+from tracekit.checks.raft.state import CARRY_ENTRIES, MESSAGES, ServerStates
 from tracekit.trace.schema import Kind
 
 LAST_SENDS, LAST_OF_RAFT = 8, 48
@@ -82,9 +83,14 @@ def _hand_on_unmatched(handover: Handover, send_of: Int64, name: Int64, position
     # The send may be in another window. A client that records no sends is no such case.
     orphans = positions[messages.orphans]
     sends = raft.shows_in_run(lambda view: view.kind(Kind.SEND))
-    orphans = orphans[np.append(sends, sends.any())[raft.peer[orphans]]]
+    may_have_send = np.append(sends, sends.any())[raft.peer[orphans]]
+    # The first entries that arrive in a message show that those of earlier windows arrived without a record.
+    appends = raft.named(CARRY_ENTRIES[0])
+    if handover.window.forgot and not (appends & ~handover.new).any() and (raft.logs.all.index > 1).any():
+        may_have_send |= appends[orphans]
+    orphans = orphans[may_have_send]
     cycles = positions[raft.execution.happens_before.unordered]
-    handover.doubt([*OWN_LOG, *ALL_LOGS, *DECISIONS], np.append(orphans, cycles))
+    handover.doubt(forgotten.SEND, np.append(orphans, cycles))
 
 
 def _doubt_recorder_order(handover: Handover) -> None:
@@ -96,11 +102,14 @@ def _doubt_recorder_order(handover: Handover) -> None:
         return
     installs = raft.snapshots.at[~raft.snapshots.taken]
     for rule, past, at in (
-        ("leader-quorum", raft.past_votes, raft.leaders.at),
-        ("commit-quorum", raft.logs.past, raft.logs.commits.at),
-        ("snapshot-safety", raft.logs.past, installs),
+        ("raft.leader-quorum", raft.past_votes, raft.leaders.at),
+        ("raft.commit-quorum", raft.logs.past, raft.logs.commits.at),
+        ("raft.snapshot-safety", raft.logs.past, installs),
     ):
-        handover.doubt([rule], at[(at >= past.receipts_unrecorded_from[raft.process[at]]) | (not past.by_messages)])
+        seems_unrecorded = (at >= past.receipts_unrecorded_from[raft.process[at]]) | (not past.by_messages)
+        # Each of these rules asks only about its own sort of event.
+        others = tuple(other for other in forgotten.BY_ORDER if other != rule)
+        handover.doubt(forgotten.RECEIPTS, at[seems_unrecorded], others)
 
 
 def _receipts(raft: ServerStates) -> set[tuple[str, str]]:
