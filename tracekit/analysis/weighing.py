@@ -119,7 +119,7 @@ def _left_out(result: CheckResult, field: str, trace: Trace) -> Iterator[Doubt]:
     drafted = [account for account in trace.accounts if account.reader == DRAFTED]
     shapes = [shape for account in drafted for shape in account.shapes if field in shape.fields]
     if shapes and field in ALWAYS_MATTER:
-        yield _not_understood(result, shapes)
+        yield _not_understood(result, shapes, trace)
 
 
 def _as_excerpt(results: Mapping[str, CheckResult], mark: Mark) -> list[CheckResult]:
@@ -147,10 +147,19 @@ def _suggest_complete(results: list[CheckResult], execution: Execution, judge: J
     names = {result.check for result in unknown if has_code(result.reasons, Why.EVENTS_MISSING) and not result.tried}
     if not names or len(execution.trace) > MAX_EVENTS_TO_TRY or execution.derive(Gaps).declared_all:
         return results
+    if _shows_losses(execution):
+        return results
     complete = Execution(execution.trace.declaring(True, None), execution.options)
     settled = {result.check for result in judge(complete, names) if result.verdict in DECIDED}
     step = "--complete, if the files contain every event of the run"
     return [replace(result, tried=(step,)) if result.check in settled else result for result in results]
+
+
+def _shows_losses(execution: Execution) -> bool:
+    """Whether the input itself says that the run is not complete. A draft may have missed events in any other line."""
+    accounts = execution.trace.accounts
+    is_drafted_in_part = any(account.reader == DRAFTED and account.not_understood for account in accounts)
+    return is_drafted_in_part or any(shape.fields for account in accounts for shape in account.shapes)
 
 
 def guesses_of_run(execution: Execution) -> list[Guess]:
@@ -220,17 +229,21 @@ def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Itera
     for result in results:
         shapes = [shape for shape in suspicious if reads(result.check, shape.fields)]
         if shapes and (result.verdict is Verdict.HOLDS or (result.required and _waits_for_input(result))):
-            yield _not_understood(result, shapes)
+            yield _not_understood(result, shapes, trace)
 
 
-def _not_understood(result: CheckResult, shapes: Sequence[Shape]) -> Doubt:
+def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) -> Doubt:
     first, total = shapes[0], sum(shape.count for shape in shapes)
     sentence = (
         f"{count(total, 'line')} that tracekit did not understand may record what this check reads, "
         f"such as {first.place}: {shorten(first.example)}"
     )
-    step = f"map such lines, or ignore them in the mapping: {first.dismiss}"
-    return Doubt(result, Statement(Why.INPUT_SKIPPED, sentence), (step,) if first.dismiss else ())
+    reason = Statement(Why.INPUT_SKIPPED, sentence)
+    if first.dismiss:
+        return Doubt(result, reason, (f"map such lines, or ignore them in the mapping: {first.dismiss}",))
+    reader = next(account.reader for account in trace.accounts if first in account.shapes)
+    is_mapped = reader == DRAFTED or reader.endswith(".toml")
+    return Doubt(result, reason, ("give such lines a meaning in the mapping, or repair them",) if is_mapped else ())
 
 
 def _waits_for_input(result: CheckResult) -> bool:

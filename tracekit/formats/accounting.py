@@ -22,7 +22,7 @@ from tracekit.base.words import shorten
 from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.pieces import Text
 from tracekit.formats.text import Clues, Rejects, all_lines, offsets_of, slices
-from tracekit.trace.accounts import Account, Shape
+from tracekit.trace.accounts import DRAFTED, Account, Shape
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.guesses import ANY_FIELD
 from tracekit.trace.trace import IGNORED, NO_EVENT, SetAsides, SkipKind, Trace, skip_kind
@@ -269,7 +269,7 @@ class Ledger(Rejects):
         status = self.status if self.excerpt.is_whole else self.status[self._are_new(np.arange(len(self.status)))]
         account = Account(
             self.source, self.reader, self.unit, len(status), int((status == USED).sum()),
-            int((status == PASSED_OVER).sum()), self._shapes(groups, clues), tuple(self.notes),
+            int((status == PASSED_OVER).sum()), self._shapes(groups, clues, trace), tuple(self.notes),
         )  # fmt: skip
         return account, self._set_aside(relabelled)
 
@@ -317,7 +317,7 @@ class Ledger(Rejects):
             places = np.flatnonzero(self.status == status)
             yield from (group._replace(fields=fields) for group in _by_shape(places, self.take(places), None))
 
-    def _shapes(self, groups: list[_Group], clues: Clues) -> tuple[Shape, ...]:
+    def _shapes(self, groups: list[_Group], clues: Clues, trace: Trace | None) -> tuple[Shape, ...]:
         if not groups:
             return ()
         from tracekit.formats.leftovers import dismissal
@@ -332,9 +332,27 @@ class Ledger(Rejects):
                 shapes[name] = replace(shapes[name], count=shapes[name].count + number)
                 continue
             place = f"{self.source}:{self.line_of(group.lines[:1] + self.offset)[0]}"
-            dismiss = "" if clues.dismissed is None else dismissal(group.shape)
+            is_offered = clues.dismissed is not None and self._may_be_dismissed(group, trace)
+            dismiss = dismissal(group.shape) if is_offered else ""
             shapes[name] = Shape(shorten(" ".join(group.example.split())), place, number, group.fields, dismiss)
         return tuple(sorted(shapes.values(), key=lambda shape: shape.count))
+
+    def _may_be_dismissed(self, group: _Group, trace: Trace | None) -> bool:
+        """Whether it is safe to suggest that some lines are harmless. People paste what the output suggests.
+
+        It is not for a damaged line, a call, an entry, a vote or a role. A line with the words of a lock may well be
+        about another thing, if the run's locks have names and it names none of them.
+        """
+        if not group.fields:
+            return True
+        locks = trace.get("lock.name") if trace is not None and group.fields == ("lock.name",) else None
+        if locks is None or locks.texts is None or self.reader == DRAFTED:
+            return False
+        from tracekit.formats.naming import naming
+
+        names = locks.texts.to_pylist()
+        have_names = naming(self.take(sample(np.flatnonzero(self.status == USED))), names, "lock.name").any()
+        return bool(have_names) and not naming(self.take(group.lines), names, "lock.name").any()
 
     def _set_aside(self, relabelled: NDArray[np.int8]) -> SetAsides:
         """Returns the skipped input. Lines that were dismissed or are harmless no longer count as unreadable."""

@@ -24,7 +24,7 @@ class Shape:
     example, place: the first such line, and its ``file:line``.
     fields: what such a line could have recorded, such as ``f`` or ``raft.role``, or `ANY_FIELD`. No check that reads
         one of these fields can pass. A harmless shape has none.
-    dismiss: the mapping line that says to ignore these lines, if a mapping is in use.
+    dismiss: the mapping line that says to ignore these lines, if a mapping is in use and it is safe to suggest.
     """
 
     example: str

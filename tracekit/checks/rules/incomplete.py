@@ -95,7 +95,8 @@ def describe_missing(execution: Execution, field: str, row: int) -> Statement:
     column, source = trace.get(field), trace.source(row)
     problem = "negative" if column is not None and column.at(row) is not None else "missing"
     where = f" ({source})" if source else ""
-    return Statement(Why.FIELD_MISSING, f"{field} is {problem} at {trace.event(row)}{where}")
+    # Other events have the field, so this kind of log does record it.
+    return Statement(Why.FIELD_MISSING, f"{field} is {problem} at {trace.event(row)}{where}", excusable=False)
 
 
 class IncompleteEvents:
