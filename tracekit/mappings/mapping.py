@@ -155,19 +155,12 @@ class Filter:
     """Selects rows to keep or to ignore, by a pattern in their line or by the value of a column.
 
     wanted: the values, as strings. ``*`` matches any.
-    also: the values that other columns must have as well.
     """
 
     keep: bool
     expression: Pattern | None = None
     column: str = ""
     wanted: tuple[str, ...] = ()
-    also: Mapping[str, tuple[str, ...]] = field(default_factory=dict, kw_only=True)
-
-    @property
-    def condition(self) -> dict[str, tuple[str, ...]]:
-        """The values by column. It is empty for a pattern."""
-        return {self.column: self.wanted, **self.also} if self.column else {}
 
 
 @immutable_value
@@ -572,21 +565,14 @@ class _Parser:
         return {name: self.words(target, wanted) for name, wanted in value.items()}
 
     def filters(self, key: str, raw: Mapping[str, Any]) -> Iterator[Filter]:
-        """Parses `only` or `ignore`: a pattern for whole lines, or columns with their values.
-
-        `ignore` may also be a list. A row is then ignored if it fits one member, in all of that member's columns.
-        """
-        entry = raw.get(key, {})
-        if isinstance(entry, dict):
-            members = [{column: wanted} for column, wanted in entry.items()]
-        else:
-            members = entry if isinstance(entry, list) and key == "ignore" else [entry]
-        for member in members:
-            if isinstance(member, str):
-                yield Filter(key == "only", expression=self.pattern(member, self.at(key)))
-            elif isinstance(member, dict) and member:
-                (column, wanted), *others = self.condition(key, member).items()
-                yield Filter(key == "only", column=column, wanted=wanted, also=dict(others))
+        """Parses `only` or `ignore`: a pattern for whole lines, or columns with their values. `ignore` may list several."""
+        entries = raw.get(key, {})
+        for entry in entries if isinstance(entries, list) and key == "ignore" else [entries]:
+            if isinstance(entry, str):
+                yield Filter(key == "only", expression=self.pattern(entry, self.at(key)))
+            elif isinstance(entry, dict):
+                for column, wanted in entry.items():
+                    yield Filter(key == "only", column=column, wanted=self.words(key, wanted))
             else:
                 raise self.invalid(key, entry, 'a regular expression, or { column = ["text", ...] }')
 

@@ -308,7 +308,7 @@ def read_table(
     """
     keep_ends = layout.kind == "jsonl" and not any(rule.expression for rule in layout.filters)
     lines, texts = split_lines(data if layout.keep_colours else strip_colours(data), keep_ends=keep_ends)
-    wanted = [*paths, *layout.templates, *(name for kept in layout.filters for name in kept.condition)]
+    wanted = [*paths, *layout.templates, *(kept.column for kept in layout.filters if kept.column)]
     try:
         records = split_documents(lines, texts, _first_names(wanted)) if layout.kind == "jsonl" else None
     except NestingError as error:
@@ -352,7 +352,7 @@ def select_rows(table: Table, layout: Layout, file: Path, rejects: Rejects) -> T
             table.comparisons.add(f"only.{kept.column}", kept.wanted, table.column(kept.column))
     for kept in layout.filters:
         if kept.column:
-            rows = table.matching(kept.condition) == kept.keep
+            rows = table.column(kept.column).matching(kept.wanted) == kept.keep
             _select_lines(rows, table.lines, table.texts, rejects, IGNORED)
             table = table if rows.all() else table.take(np.flatnonzero(rows))
     table.columns |= {FILE: Values.constant(stem(file), len(table)), PATH: Values.constant(str(file), len(table))}

@@ -87,7 +87,7 @@ def read_spans(paths: Sequence[Path], needed: Collection[str] = ()) -> SpanTable
 
 def _needed(mapping: MappingFile) -> set[str]:
     """Returns the columns that a mapping reads."""
-    filtered = (name for kept in mapping.layout.filters for name in kept.condition)
+    filtered = (kept.column for kept in mapping.layout.filters if kept.column)
     return {*filtered, *mapping.layout.templates, *(path for source in mapping.sources for path in source.paths)}
 
 

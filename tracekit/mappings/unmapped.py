@@ -50,7 +50,11 @@ def require_events(path: Path, mapping: MappingFile, table: Table, data: bytes) 
     from tracekit.formats.words import WORDS, split_words
 
     verbs = {word for words in WORDS["calls"].values() for word in words.split()} if calls else set()
-    account, _ = Ledger("", "", data).settle(Clues(by_words=True))
+    ledger = Ledger("", "", data)
+    for rule in mapping.layout.filters:
+        if rule.expression is not None and not rule.keep:
+            ledger.ignore(np.flatnonzero(rule.expression.found_in(ledger.texts)) + 1)
+    account, _ = ledger.settle(Clues(by_words=True))
     suspect = next((s for s in account.shapes if s.fields or verbs.intersection(split_words(s.example))), None)
     raise TracekitError(
         "TK201",

@@ -3,11 +3,17 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Set
+from collections.abc import Mapping, Sequence, Set
 
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool
+from tracekit.formats.values import Values
 from tracekit.mappings.drafts.guesses import has_word
 from tracekit.mappings.drafts.log_columns import LogColumns
 from tracekit.mappings.events import CLIENT
+from tracekit.trace.columns import matching
 
 LABEL = r"""(?i:\b(?:req|request|(?:req|request|trace|correlation|op)[_-]?id|rid))\\?["']?\s*[=:#]\s*\\?["']?"""
 REQUEST_ID = rf"{LABEL}(?P<id>[\w-]*\d[\w-]*)"
@@ -40,25 +46,41 @@ def repeated_ids(ids: Mapping[str, Set[str]]) -> dict[str, set[str]]:
 def in_files(texts: Mapping[str, str]) -> dict[str, str]:
     """Returns, for each server's log, a pattern for the lines that repeat a call. texts: by the log's name."""
     ids = {name: set(re.findall(REQUEST_ID, text)) for name, text in texts.items()}
-    patterns = {}
-    for name, shared in repeated_ids(ids).items():
-        if shared == ids[name]:
-            patterns[name] = rf"{LABEL}[\w-]*\d"
-        elif len(shared) <= MAX_LISTED:
-            patterns[name] = rf"{LABEL}(?:{'|'.join(sorted(shared))})(?:[^\w-]|$)"
-    return patterns
+    patterns = {name: _pattern(shared, ids[name]) for name, shared in repeated_ids(ids).items()}
+    return {name: pattern for name, pattern in patterns.items() if pattern}
 
 
-def in_rows(log: LogColumns) -> dict[str, list[str]] | None:
-    """Returns a condition for the rows that repeat a call, in a log that clients and servers share."""
-    path = next((path for path in log.paths if re.match(LABEL, f"{path}=")), None)
-    rows = log.present(path)
-    for writer in log.actors(rows, "client", "process") if path and rows.any() else ():
-        names = log.table.column(writer)
-        ids = {name: log.labels(str(path), names.among([name])) for name in log.words(writer)}
-        if repeated := repeated_ids(ids):
-            shared = sorted(set().union(*repeated.values()))
-            is_all = all(ids[name] == own for name, own in repeated.items())
-            if is_all or len(shared) <= MAX_LISTED:
-                return {writer: sorted(repeated), str(path): ["*"] if is_all else shared}
+def _pattern(shared: Set[str], every: Set[str]) -> str | None:
+    """Returns a pattern for the shared ids, unless they would have to be listed and are too many."""
+    if shared == every:
+        return rf"{LABEL}[\w-]*\d"
+    return rf"{LABEL}(?:{'|'.join(sorted(shared))})(?:[^\w-]|$)" if len(shared) <= MAX_LISTED else None
+
+
+def request_ids(texts: pa.Array) -> Values:
+    """Returns the first request id in each text."""
+    return Values.of_texts(pc.extract_regex(texts, REQUEST_ID).flatten()[0].cast(pa.string()))
+
+
+def in_rows(log: LogColumns) -> tuple[Bool, str] | None:
+    """Finds the rows that repeat a call in a log that clients and servers share, and a pattern for their lines."""
+    requests = request_ids(log.table.texts)
+    for path in log.actors(requests.present, "client", "process") if requests.present.any() else ():
+        writers = log.table.column(path)
+        ids = {name: set(requests.only(writers.among([name])).labels) for name in log.words(path)}
+        repeated = repeated_ids(ids)
+        shared = set[str]().union(*repeated.values())
+        with_id = _pattern(shared, set[str]().union(*map(ids.__getitem__, repeated)))
+        rows = writers.among(repeated) & requests.among(shared)
+        if with_id and rows.any():
+            by_server = _as_writer(sorted(repeated), log.table.texts[int(rows.argmax())].as_py())
+            pattern = f"{by_server}.*{with_id}|{with_id}.*{by_server}"
+            return (rows, pattern) if (matching(log.table.texts, pattern) == rows).all() else None
     return None
+
+
+def _as_writer(servers: Sequence[str], line: str) -> str:
+    """Returns a pattern for the servers' names with what precedes one in its line, since clients mention them too."""
+    names = "|".join(map(re.escape, servers))
+    own = re.search(rf"""((?:[A-Za-z_]+["']?[=:] ?)?[^\w\s]?)\b(?:{names})\b""", line)
+    return rf"{re.escape(own[1]) if own else ''}\b(?:{names})\b"

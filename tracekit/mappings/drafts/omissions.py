@@ -17,11 +17,11 @@ from tracekit.base.words import clean, shorten
 from tracekit.formats.leftovers import mask, signs_in
 from tracekit.formats.naming import CLOCKS, naming
 from tracekit.formats.values import Values
-from tracekit.mappings.drafts.echoes import REQUEST_ID, is_client
+from tracekit.mappings.drafts.echoes import REQUEST_ID, is_client, request_ids
 from tracekit.mappings.drafts.guesses import any_of, is_named
 from tracekit.mappings.drafts.log_columns import Doubt, LogColumns
 from tracekit.mappings.drafts.parts import Part
-from tracekit.trace.columns import matching
+from tracekit.trace.columns import matching, numbers_of
 
 MAX_SHAPES = 5000
 SIGNS = {"smr.command": "an applied entry", "raft.vote": "a vote", "f": "a call"}
@@ -56,24 +56,24 @@ class Omissions:
                 yield Doubt("unread", field, [{"if": "that matters", "because": evidence}])
 
     def _suspects(self) -> Iterator[tuple[str, Bool, str]]:
+        """Yields a field that may be missing, the lines that may have it, and what those are."""
+        without_clock = ~self._has(*CLOCKS) & ~self._meant("report", "summary")
         for field, expression in CLOCKS.items():
-            lacking = ~self._has(*CLOCKS) & ~self._meant("report", "summary")
-            yield (
-                field,
-                self._matching(lacking if field not in self._targets() else lacking & self.left_out, expression),
-                "a clock value",
-            )
+            # If the draft maps this clock, an understood line without it shows another's, such as a message's.
+            rows = without_clock & self.left_out if field in self._targets() else without_clock
+            yield field, self._matching(rows, expression), "a clock value"
+        for part in self.parts:
+            yield from self._spare_names(part)
         if not self.left_out.any():
-            yield from self._spare_names()
             return
-        suspects = self.left_out & ~self._repeats()
+        requests = set(request_ids(self.texts.filter(self._has("f"))).labels)
+        suspects = self.left_out & ~self._repeats(requests)
         for field, rows in self._signs(suspects):
             yield field, rows, f"what looks like {SIGNS[field]}"
         for target, (what, field) in NAMES.items():
-            rows = suspects & ~self._has(target)
-            yield field, self._naming(rows, self._labels(target), target), f"a line that names {what} of the run"
-        yield "f", self._naming(suspects, self._requests(), "op"), "a line that names a request of the run"
-        yield from self._spare_names()
+            rows = self._naming(suspects & ~self._has(target), self._labels(target), target)
+            yield field, rows, f"a line that names {what} of the run"
+        yield "f", self._naming(suspects, requests, "op"), "a line that names a request of the run"
 
     def _signs(self, rows: Bool) -> Iterator[tuple[str, Bool]]:
         """Judges the whole text of each shape, with the labels of its fields."""
@@ -88,18 +88,16 @@ class Omissions:
                 with_sign &= ~self._matching(with_sign, _any_word("@not_for_others"))
             yield field, with_sign
 
-    def _repeats(self) -> Bool:
+    def _repeats(self, requests: Collection[str]) -> Bool:
         """Returns the lines in which a server only repeats a client's call, or passes it on."""
-        requests = self._requests()
-        has_id = self._matching(self.left_out, REQUEST_ID)
-        is_known = self._naming(self.left_out, requests, "op")
-        is_replication = self._matching(self.left_out, REPLICATION if "f" in self._targets() else _any_word("@talk"))
+        by_server = self.left_out & ~self._by_client()
         if "f" not in self._targets():
-            is_of_log = is_replication | self._matching(self.left_out, _any_word("@stages.received"))
-            return is_of_log & ~self._by_client() if {"raft.term", "smr.index"} & self._targets() else is_known
-        is_served = self._by(self._labels("replica.server"))
-        rows: Bool = ~self._by_client() & (is_known | ((is_replication | is_served) & ~(has_id & bool(requests))))
-        return rows
+            is_replicated_log = not self._targets().isdisjoint(("raft.term", "smr.index"))
+            return self._matching(by_server & is_replicated_log, _any_word("@talk @stages.received"))
+        has_known_id = self._naming(by_server, requests, "op")
+        has_other_id = self._matching(by_server & ~has_known_id & bool(requests), REQUEST_ID)
+        has_served = by_server & self._writers().among(self._labels("replica.server"))
+        return has_known_id | ((self._matching(by_server, REPLICATION) | has_served) & ~has_other_id)
 
     def _by_client(self) -> Bool:
         """Returns the lines of processes that make calls, or are named like clients."""
@@ -107,46 +105,25 @@ class Omissions:
         callers = set(writers.only(self._has("f")).labels) | set(filter(is_client, writers.labels))
         return writers.among(callers) if len(writers.labels) > 1 else np.zeros(len(self.texts), np.bool_)
 
-    def _by(self, names: Collection[str]) -> Bool:
-        return self._writers().among(names)
-
     def _writers(self) -> Values:
         """Returns the process of each line, or else its file."""
         files = self.log.table.column(self.log.file)
-        writers = (
-            self.parts[0]
-            .columns.get("process", files)
-            .or_else(files if self.log.log.any() else Values.absent(len(files)))
-        )
+        writers = self.parts[0].columns.get("process", files)
+        if self.log.log.any():
+            writers = writers.or_else(files)
         return writers.spread(self._padded(~self.log.present(None)))
 
-    def _requests(self) -> set[str]:
-        """Returns the ids of the understood calls, whether or not the draft needs them."""
-        calls = self._has("f")[: len(self.log.table)]
-        ids = Values.of_texts(pc.extract_regex(self.log.table.texts.filter(calls), REQUEST_ID).flatten()[0])
-        return set(ids.labels) - {""}
-
-    def _spare_names(self) -> Iterator[tuple[str, Bool, str]]:
+    def _spare_names(self, part: Part) -> Iterator[tuple[str, Bool, str]]:
         """Finds unused columns in which an understood line names another key or transaction."""
-        for part in self.parts:
-            used = (
-                {path.partition("[")[0] for source in part.mapping.sources for path in source.paths}
-                if part.mapping
-                else set()
-            )
-            for target in NAMES.keys() & part.columns.keys():
-                own = part.columns[target]
-                names = {name for name in own.labels if not name.isdecimal()} - self._labels("process")
-                for path in part.log.paths if len(names) > 1 else ():
-                    spare = part.log.table.column(path).spread(part.drafted)
-                    if path in used or is_named(path, "client", "process") or not names.issuperset(spare.labels):
-                        continue
-                    differs = pc.not_equal(spare.texts(), own.texts()).fill_null(False).to_numpy(False)
-                    yield (
-                        NAMES[target][1],
-                        self._padded(differs),
-                        f"`{path}`, which names {NAMES[target][0]} of the run",
-                    )
+        used = {path.partition("[")[0] for path in part.paths()}
+        spare = [path for path in part.log.paths if path not in used and not is_named(path, "client", "process")]
+        for target, (what, field) in NAMES.items():
+            names = {name for name in self._labels(target) if not name.isdecimal()} - self._labels("process")
+            for path in spare if target in part.columns and len(names) > 1 else ():
+                values = part.log.table.column(path).spread(part.drafted)
+                if len(values.distinct) <= len(names) and names.issuperset(values.labels):
+                    differs = pc.not_equal(values.texts(), part.columns[target].texts()).fill_null(False)
+                    yield field, self._padded(numbers_of(differs)), f"`{path}`, which names {what} of the run"
 
     def _targets(self) -> set[str]:
         return {target for part in self.parts for target in part.columns}

@@ -30,14 +30,12 @@ def other_readings(mapping: MappingFile, log: LogColumns) -> Iterator[Doubt]:
     yield from _fixed_words(columns, log)
     if "f" in columns:
         return
-    if readings := list(_split_processes(mapping, columns, log)):
-        yield Doubt("unsure", "process", readings)
+    readings = {"process": list(_split_processes(mapping, columns, log))}
     if "raft.term" in columns:
-        readings = list(_other_terms(columns, log))
-        yield from [Doubt("unsure", "raft.term", readings)] if readings else []
-    elif "lock.name" in columns and columns["lock.name"].labels == ["leadership"]:
-        readings = list(_unseen_terms(columns, log))
-        yield from [Doubt("unsure", "lock.name", readings)] if readings else []
+        readings["raft.term"] = list(_other_terms(columns, log))
+    if "lock.name" in columns and columns["lock.name"].labels == ["leadership"]:
+        readings["lock.name"] = list(_unseen_terms(columns, log))
+    yield from (Doubt("unsure", target, some) for target, some in readings.items() if some)
 
 
 def _reading(reading: str, evidence: str, source: Source) -> dict[str, Any]:
@@ -118,8 +116,8 @@ def _numbers(rows: Bool, log: LogColumns) -> Iterator[tuple[str, Source, Values]
 
 def _other_terms(columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]]:
     """One label of terms, such as ``t``, may stand for something else in a log that also has another."""
-    rows = np.any([log.present(None), *(columns[t].present for t in ("raft.vote",) if t in columns)], axis=0)
-    rows |= columns["raft.role"].among(["leader"]) if "raft.role" in columns else False
+    nothing = Values.absent(len(log.table))
+    rows = columns.get("raft.role", nothing).among(["leader"]) | columns.get("raft.vote", nothing).present
     chosen = columns["raft.term"].texts()
     for label, source, values in _numbers(rows, log):
         is_same = values.texts().equals(chosen)

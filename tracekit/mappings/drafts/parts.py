@@ -84,6 +84,11 @@ class Part:
             return "lamport" in self.columns or "vclock" in self.columns
         return not self.subject.is_calls or {"read", "write"} <= {*self.columns["f"].labels}
 
+    def paths(self, target: str | None = None) -> list[str]:
+        """Returns the columns of the log that a target comes from, or that any does."""
+        sources = self.mapping.sources if self.mapping else ()
+        return [path for source in sources if target in (None, source.target) for path in source.paths]
+
     def lines(self, *, is_asked: bool) -> list[str]:
         """Returns the tables with their questions. is_asked: whether the user has said what the log is about."""
         if self.mapping is None:
@@ -184,12 +189,7 @@ def _repeats(part: Part, other: Part) -> bool:
 
 def _separating(log: LogColumns, part: Part, others: Bool) -> Iterator[Condition]:
     """Tries the columns that say what happened, and then all others."""
-    saying = (
-        [path for source in part.mapping.sources if source.target == "f" for path in source.paths]
-        if part.mapping
-        else []
-    )
-    for path in dict.fromkeys([MEANING, *saying, *log.paths]):
+    for path in dict.fromkeys([MEANING, *part.paths("f"), *log.paths]):
         if not log.present(path)[part.understood].all():
             continue
         own = log.labels(path, part.understood)

@@ -269,7 +269,8 @@ def call(s: Sentence) -> Reading | None:
         slots |= {"start": dots - 1, "end": dots + 2}
     says = [k for k in s.positions("@outcomes") if k not in slots.values() and s.at(k + 1).text != "="]
     says = [k for k in says if not s.at(k).says("@levels") or s.at(k).says("@error_levels")]
-    starts = s.positions("@call_begins") + [0] * bool(re.match(r"[-=]*>|→", s.text))
+    begins = [k for k in s.positions("@call_begins") if s.at(k + 1).text != "="]  # not the label in request_id=7
+    starts = begins + [0] * bool(re.match(r"[-=]*>|→", s.text))
     _fill_operands(s, verb, f, slots, [*says, *starts])
     if f == "read" and any_of("@not_found").search("_".join(token.words[-1] for token in s.tokens if token.words)):
         return Reading("read ok", verb, slots | {"value": None})

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
-from typing import Any
 
 import numpy as np
 
@@ -38,12 +37,12 @@ class Writer:
         unmatched: Callable[[], list[str]],
     ) -> None:
         self.top, self.layout, self.unmatched, self.files = top, layout, unmatched, log.log
-        self.ignored: list[Any] = []
+        self.ignored: list[str] = []
         if repeats := echoes.in_rows(log):
-            own = ~log.table.matching(repeats)
+            own = ~repeats[0]
             self.parts = Parts(log.select(own), layout, about)
             if self.parts.main.subject.is_calls and self.parts.main.can_decide:
-                self.ignored, self.files = [repeats], log.log[own]
+                self.ignored, self.files = [repeats[1]], log.log[own]
                 return
         self.parts = Parts(log, layout, about)
 
@@ -84,7 +83,7 @@ class Writer:
             return []
         if not repeats:
             return [f"ignore = {inline(idle)}    # these lines do not affect any check"]
-        rules = [*repeats, *({path: texts} for path, texts in idle.items())]
+        rules = [*repeats, idle] if idle else repeats
         return [f"ignore = {inline(rules)}    # a server's line with a client's request id is not another call"]
 
 
