@@ -6,6 +6,7 @@ import json
 from pathlib import Path
 from random import Random
 
+import pyarrow as pa
 import pytest
 
 import tracekit
@@ -14,6 +15,7 @@ from tests.formats.logs import LOGS, OPERATION, Log, as_row, calls, clock
 from tracekit.api.result import Result
 from tracekit.base.spelling import is_near_miss
 from tracekit.errors import TracekitError
+from tracekit.formats.leftovers import dismissal, mask
 
 RAFT, CALLS = LOGS["mapped-templates"], LOGS["mapped-text"]
 VERBS = ("acquired", "released")
@@ -62,13 +64,19 @@ def analyze(log: Log, messages: list[str], folder: Path, more: str = "") -> Resu
     return tracekit.analyze(path, format=format)
 
 
+def harmless(message: str) -> str:
+    return dismissal(mask(pa.array([message])).labels[0])
+
+
 @pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(("log", "message"), EVENTS, ids=[message for _, message in EVENTS])
 def test_a_possible_event_blocks_a_pass_until_it_is_dismissed(log: Log, message: str, tmp_path: Path) -> None:
     result = analyze(log, [message], tmp_path)
     (shape,) = result.trace.accounts[0].shapes
-    assert result.exit_code == 3 and shape.place == "run.log:5" and shape.dismiss in str(result)
-    result = analyze(log, [message], tmp_path, f"{shape.dismiss}\n")
+    assert result.exit_code == 3 and shape.place == "run.log:5"
+    is_offered = log is LOCKS and "db" not in message  # any other line may be a call, a role, or about a known lock
+    assert shape.dismiss == (harmless(message) if is_offered else "") and ("harmless." in str(result)) == is_offered
+    result = analyze(log, [message], tmp_path, f"{harmless(message)}\n")
     assert result.exit_code == 0 and result.trace.accounts[0].ignored == 1
 
 
@@ -82,7 +90,7 @@ def test_chatter_is_only_counted(log: Log, tmp_path: Path) -> None:
 
 def test_any_shape_can_be_dismissed_anywhere(tmp_path: Path) -> None:
     messages = ['it\'s "key" \\ write\x7f é', "delete key=x ... done", "evicted key=y"]
-    pasted = [f"{shape.dismiss}\n" for shape in analyze(CALLS, messages, tmp_path).trace.accounts[0].shapes]
+    pasted = [f"{harmless('... ' + message)}\n" for message in messages]
     log = CALLS._replace(mapping=pasted[0] + CALLS.mapping.replace("[operation]", pasted[1] + "[operation]"))
     assert analyze(log, messages, tmp_path, "harmless.'... evicted ...' = true\n").trace.accounts[0].ignored == 3
 

@@ -565,7 +565,7 @@ class _Parser:
         return {name: self.words(target, wanted) for name, wanted in value.items()}
 
     def filters(self, key: str, raw: Mapping[str, Any]) -> Iterator[Filter]:
-        """Parses `only` or `ignore`: a pattern for whole lines, or columns with their values. `ignore` may list several."""
+        """Parses `only` or `ignore`: a pattern for whole lines, or columns with values. `ignore` may list several."""
         entries = raw.get(key, {})
         for entry in entries if isinstance(entries, list) and key == "ignore" else [entries]:
             if isinstance(entry, str):

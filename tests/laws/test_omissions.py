@@ -1,0 +1,71 @@
+"""The input chooses the checks: neither a claim nor a line that was left out makes a subject optional."""
+
+import tomllib
+from dataclasses import replace
+
+import pytest
+
+import tracekit
+from tests.laws.drafted import PROSE, STYLES, analyze, at, calls, election, like, planted
+from tracekit.mappings.shipped import FORMATS
+
+ALWAYS = {
+    "f": "answered that the key basket is gone, deleted by itself",
+    "smr.command": "has just executed whatever lay in slot 99",
+    "raft.vote": "my vote goes elsewhere",
+    "lamport": "woke up at logical time 0",
+    "vclock": "woke up with vc=[0, 0, 0]",
+}
+NAMING = {
+    "stale_read": "peeked at x", "split_decision": "trouble with tx-3", "other_command": "rewrote index 3",
+}  # fmt: skip
+
+
+@pytest.mark.sweep(quick=3)
+@pytest.mark.parametrize("name", PROSE)
+def test_a_call_an_entry_a_vote_or_a_clock_that_is_left_out_prevents_a_pass(name, tmp_path):
+    lines = planted(name)
+    assert analyze(tmp_path, {"run.log": [*lines, like(lines[-1], "shutting down")]}).exit_code == 0
+    for message in ALWAYS.values():
+        assert analyze(tmp_path, {"run.log": [*lines, like(lines[-1], message)]}).exit_code != 0, message
+
+
+@pytest.mark.parametrize("story", NAMING)
+def test_a_line_that_names_a_thing_of_the_run_prevents_a_pass_but_no_violation(story, tmp_path):
+    for faulty, expected in ((False, 3), (True, 1)):
+        lines = planted(f"{story} as python", faulty=faulty)
+        assert analyze(tmp_path, {"run.log": [*lines, like(lines[-1], NAMING[story])]}).exit_code == expected
+
+
+def test_the_doubt_stays_with_the_check_that_would_read_the_line(tmp_path):
+    files = {"run.log": [*election(), f"{at(5)} INFO [n1] {ALWAYS['smr.command']}"]}
+    result = analyze(tmp_path, files)
+    assert (result["raft.election-safety"].verdict, result["smr.slot-agreement"].verdict) == ("holds", "unknown")
+    assert analyze(tmp_path, files, checks="raft.election-safety").exit_code == 0
+
+
+def test_servers_may_repeat_a_call_or_its_replication(tmp_path):
+    applied = [f"{at(1.0 + k * 0.6)} INFO [n{n}] applied key=cart value={k + 1}" for k in (0, 1) for n in (1, 2)]
+    assert analyze(tmp_path, {"run.log": sorted(calls(STYLES["pairs"]) + applied)}).exit_code == 0
+    passed_on = ["received client request set x=1", "sending AppendEntries to n2 index=1", "received vote from n2"]
+    assert (
+        analyze(tmp_path, {"run.log": election() + [f"{at(2)} INFO [n1] {text}" for text in passed_on]}).exit_code == 0
+    )
+
+
+def test_an_unused_column_that_names_another_key_prevents_a_pass(tmp_path):
+    rows = ["client,op,key,value,start,end,onto", "a,put,x,1,1,2,", "a,put,y,2,3,4,x", "a,get,x,1,5,6,"]
+    assert analyze(tmp_path, {"run.csv": rows}).exit_code == 3
+
+
+def test_no_shipped_mapping_turns_off_a_default_check():
+    for known in FORMATS:
+        claims = tomllib.loads(known.example).get("run", {}).get("claims")
+        assert claims is None or "defaults" in claims or all(claim.endswith(".*") for claim in claims), known.name
+
+
+@pytest.mark.parametrize("claims", [("raft.term-monotonic",), ("raft.term-monotonic", "defaults")])
+def test_the_claim_of_the_defaults_requires_the_other_rules(claims, tmp_path):
+    trace = analyze(tmp_path, {"run.log": election(two_leaders=True)}).execution.trace
+    result = tracekit.analyze(replace(trace, run=replace(trace.run, claims=claims)))
+    assert result.exit_code == ("defaults" in claims)
