@@ -20,6 +20,7 @@ from tracekit.inputs.reading import read_trace
 from tracekit.protocols import Simulation
 from tracekit.trace.columns import from_values
 from tracekit.trace.join import join
+from tracekit.trace.nil import spell_out_nil
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 
@@ -119,4 +120,5 @@ def _join_logs(cluster: ProcessCluster) -> Trace:
     if "op" in columns:  # The value column must exist even if no operation has a value.
         columns.setdefault("value", from_values([None] * len(trace)))
     clocks = dict.fromkeys((*names, NEMESIS), CLOCK)
-    return replace(trace, columns=columns, run=replace(trace.run, clocks=clocks, coverage=coverage))
+    run = replace(trace.run, clocks=clocks, coverage=coverage)
+    return spell_out_nil(replace(trace, columns=columns, run=run))
