@@ -11,7 +11,8 @@ PROSE = [name for name in PLANTED if name.endswith(("python", "time-of-day"))]
 STYLES = {
     "pairs": "{at} INFO [{who}] op={op} key=cart value={value} status=ok took=3ms request_id={id}",
     "prose": "{at} INFO [{who}] {op} cart {arrow}{value} (3ms)",
-    "json": '{{"ts":"{at}","service":"{who}","op":"{op}","key":"cart","value":{value},"took_ms":3,"request_id":"{id}"}}',
+    "json": '{{"ts":"{at}","service":"{who}","op":"{op}","key":"cart","value":{value},"took_ms":3,'
+    '"request_id":"{id}"}}',
 }
 ECHOES = {
     "pairs": "{at} INFO [n1] handling op={op} key=cart value={value} request_id={id}",

@@ -31,8 +31,8 @@ def test_an_election_in_the_same_file_hides_no_violation(name, tmp_path):
 
 
 def post(received_at):
-    steps = [("mole sent", 1, "to vole", 5), ("vole received", 1, "from mole", received_at),
-             ("vole sent", 2, "to mole", 7), ("mole received", 2, "from vole", 8)]  # fmt: skip
+    steps = [("P1 sent", 1, "to P2", 5), ("P2 received", 1, "from P1", received_at),
+             ("P2 sent", 2, "to P1", 7), ("P1 received", 2, "from P2", 8)]  # fmt: skip
     return [
         f"14:00:0{k} {who} message {message} {peer} at logical time {clock}, queue length 0"
         for k, (who, message, peer, clock) in enumerate(steps)

@@ -76,7 +76,7 @@ def test_a_possible_event_blocks_a_pass_until_it_is_dismissed(log: Log, message:
     assert result.exit_code == 3 and shape.place == "run.log:5"
     is_offered = log is LOCKS and "db" not in message  # any other line may be a call, a role, or about a known lock
     assert shape.dismiss == (harmless(message) if is_offered else "") and ("harmless." in str(result)) == is_offered
-    result = analyze(log, [message], tmp_path, f"{harmless(message)}\n")
+    result = analyze(log, [message], tmp_path, f"{harmless('... ' + message)}\n")
     assert result.exit_code == 0 and result.trace.accounts[0].ignored == 1
 
 

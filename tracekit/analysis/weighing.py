@@ -299,7 +299,9 @@ def _disagreements(
     """Compares the run's verdicts as two subjects. The checks of the run's other logs are the same under both."""
     firsts, seconds = _only_in(chosen, otherwise), _only_in(otherwise, chosen)
     first, second = _worst(firsts), _worst(seconds)
-    if first and second and {first.verdict, second.verdict} == {*DECIDED}:
+    if first is None or second is None:
+        return
+    if {first.verdict, second.verdict} == {*DECIDED}:
         outcome = f"{second.check} {_outcome(second).removeprefix('it ')}"
         yield from (_ambiguity(result, guess, other, outcome) for result in firsts if result.verdict is first.verdict)
 

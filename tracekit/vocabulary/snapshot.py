@@ -106,7 +106,8 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "snapshot.count": lambda f: _sent(f, "the number of white messages"),
 }
 
-EXPECTED = (Expected(("peer",), kinds=(Kind.SEND,), like=SORT), name_with("snapshot.id"))
+# A remark such as "initiating snapshot 1" has an id too, so only a recorded state calls for a name.
+EXPECTED = (Expected(("peer",), kinds=(Kind.SEND,), like=SORT), name_with("snapshot.value", "snapshot.messages"))
 
 VOCABULARY = Vocabulary(
     domain="snapshot",
