@@ -24,10 +24,11 @@ def test_subjects_that_coexist_are_all_checked(style, stale, two_leaders, tmp_pa
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", [name for name in PROSE if not name.startswith(("two_leaders", "other_command"))])
-def test_an_election_in_the_same_file_hides_no_violation(name, tmp_path):
+def test_an_election_in_the_same_file_buys_no_pass(name, tmp_path):
     lines = planted(name, faulty=True)
     leads = [f"{lines[-1].partition('[')[0]}[s{k}] became leader for term {k}" for k in (7, 8)]
-    assert analyze(tmp_path, {"run.log": lines + leads}).exit_code == 1
+    # The words of a queue are too common in chatter to be looked for beside another subject.
+    assert analyze(tmp_path, {"run.log": lines + leads}).exit_code == (3 if name.startswith("job") else 1)
 
 
 def post(received_at):

@@ -62,6 +62,8 @@ class Omissions:
             # If the draft maps this clock, an understood line without it shows another's, such as a message's.
             rows = without_clock & self.left_out if field in self._targets() else without_clock
             yield field, self._matching(rows, expression), "a clock value"
+        for field in self._targets() & CLOCKS.keys():
+            yield field, self._unread_receipts(), "what may be the receipt of a message"
         for part in self.parts:
             yield from self._spare_names(part)
         if not self.left_out.any():
@@ -98,6 +100,14 @@ class Omissions:
         has_other_id = self._matching(by_server & ~has_known_id & bool(requests), REQUEST_ID)
         has_served = by_server & self._writers().among(self._labels("replica.server"))
         return has_known_id | ((self._matching(by_server, REPLICATION) | has_served) & ~has_other_id)
+
+    def _unread_receipts(self) -> Bool:
+        """Returns the lines that name a message without being its send or its receive, if it has no receive."""
+        unreceived = set[str]()
+        for columns in (part.columns for part in self.parts if "message" in part.columns):
+            sent, received = (columns["message"].only(columns["kind"].among([kind])) for kind in ("send", "receive"))
+            unreceived |= set(sent.labels) - set(received.labels)
+        return self._naming(~self._has("message"), unreceived, "message")
 
     def _by_client(self) -> Bool:
         """Returns the lines of processes that make calls, or are named like clients."""

@@ -72,7 +72,7 @@ class Part:
         is_vague[self.drafted] = self.log.present(UNFITTED if self.log.templates else None)
         for path, texts in self.log.ignore.items():
             is_vague[self.drafted] |= self.log.table.column(path).matching(texts)
-        rows: Bool = has_content & ~is_vague
+        rows: Bool = has_content & self.drafted & ~is_vague
         return rows
 
     @property
@@ -104,9 +104,8 @@ class Parts:
 
     def __init__(self, log: LogColumns, layout: Sequence[str], about: Collection[str]) -> None:
         self.log, self.layout, self.about = log, layout, about
-        self.drafter = Subjects(log)
         self.wanted = subjects_about(about)
-        subject, tables, view = self.drafter.best(self.wanted)
+        subject, tables, view = Subjects(log).best(self.wanted)
         self.main = Part(subject, tables, layout, view, ~log.present(None))
         self.is_asked = bool(about) and subject in self.wanted
 
@@ -129,11 +128,12 @@ class Parts:
     def rivals(self) -> Iterator[Part]:
         """Yields the other subjects that can be read into most of the main subject's rows."""
         topics, rows = {self.main.subject.topic}, self.main.understood
-        for subject in self.wanted[self.wanted.index(self.main.subject) :] if self.main.subject in self.wanted else ():
-            part = None if subject.topic in topics else self._draft(subject, self.drafter, self.main.drafted)
-            if part is None or _repeats(part, self.main):
-                continue
-            if (part.understood & rows).sum() * 2 > rows.sum():
+        if self.main.subject not in self.wanted or not rows.any():
+            return
+        drafter = Subjects(self.log.select(rows))
+        for subject in self.wanted[self.wanted.index(self.main.subject) :]:
+            part = None if subject.topic in topics else self._draft(subject, drafter, rows)
+            if part is not None and not _repeats(part, self.main) and part.understood.sum() * 2 > rows.sum():
                 topics.add(subject.topic)
                 yield part
 
