@@ -89,8 +89,9 @@ def _mentioned_processes(log: Trace) -> frozenset[str]:
 
 def _are_contemporary(*logs: Trace) -> bool:
     """Whether the logs declare the same claims and model, and none ends long before another begins."""
-    are_drafted = all(any(account.reader == DRAFTED for account in log.accounts) for log in logs)
-    if len({(None if are_drafted else log.run.claims, log.run.model) for log in logs}) > 1:  # Drafts declare nothing.
+    # A draft's claims declare nothing. But a log without times would lose the order of its lines in a join.
+    are_drafted = all("time_ns" in log and any(one.reader == DRAFTED for one in log.accounts) for log in logs)
+    if len({(None if are_drafted else log.run.claims, log.run.model) for log in logs}) > 1:
         return False
     return _time_between(logs) < HOUR_NS
 

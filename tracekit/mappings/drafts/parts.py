@@ -12,6 +12,7 @@ import numpy as np
 from tracekit.base.arrays import Bool
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
+from tracekit.formats.naming import CLOCKS
 from tracekit.formats.values import Values
 from tracekit.mappings.drafts.doubts import with_doubts
 from tracekit.mappings.drafts.log_columns import LogColumns, Tables, inline
@@ -20,6 +21,7 @@ from tracekit.mappings.mapped import mapped_columns
 from tracekit.mappings.mapping import UNSAVED, MappingFile, parse_mapping
 from tracekit.mappings.templates import MEANING, UNFITTED
 from tracekit.mappings.unmapped import with_content
+from tracekit.trace.columns import matching
 from tracekit.trace.run import DEFAULTS
 
 HEADER = re.compile(r"\[+(?P<name>[^\]]+)\]+")
@@ -81,7 +83,9 @@ class Part:
         if not self.tables.checkable or not self.understood.any():
             return False
         if self.subject.is_messages:
-            return "lamport" in self.columns or "vclock" in self.columns
+            # Without its label, any number that grows would pass for a Lamport clock.
+            is_labelled = matching(self.log.table.texts, CLOCKS["lamport"]).any()
+            return "vclock" in self.columns or ("lamport" in self.columns and bool(is_labelled))
         return not self.subject.is_calls or {"read", "write"} <= {*self.columns["f"].labels}
 
     def paths(self, target: str | None = None) -> list[str]:
