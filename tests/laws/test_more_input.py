@@ -17,11 +17,8 @@ def test_a_violation_stays_beside_the_logs_of_servers(name, tmp_path):
     lines = planted(name, faulty=True)
     day = "2025-12-31 23:59:58" if any(mark in lines[1] for mark in ("23:59", "17672")) else "2026-03-04 10:00:00"
     servers = [f"{day},{100 + k} INFO {text}" for k, text in enumerate(SERVERS)]
-    alone = analyze(tmp_path, {"run.log": lines})
-    assert alone.exit_code == 1
-    # A join cannot keep an order that only the lines of one file give.
-    right = (1,) if "time_ns" in alone.execution.trace else (1, 3)
-    assert analyze(tmp_path, {"run.log": lines, "cluster.log": servers}).exit_code in right
+    assert analyze(tmp_path, {"run.log": lines}).exit_code == 1
+    assert analyze(tmp_path, {"run.log": lines, "cluster.log": servers}).exit_code == 1
 
 
 @pytest.mark.sweep(quick=2)

@@ -75,7 +75,8 @@ def test_a_possible_event_blocks_a_pass_until_it_is_dismissed(log: Log, message:
     (shape,) = result.trace.accounts[0].shapes
     assert result.exit_code == 3 and shape.place == "run.log:5"
     # Any other line may be a call or a change of role, or names a known lock.
-    is_offered = message in ("lease expired", "entering critical section", "acquired after waiting 5ms")
+    unnamed = ("lease expired", "entering critical section", "acquired after waiting 5ms", "lock handed over to w3")
+    is_offered = message in unnamed
     assert shape.dismiss == (harmless(message) if is_offered else "") and ("harmless." in str(result)) == is_offered
     result = analyze(log, [message], tmp_path, f"{harmless('... ' + message)}\n")
     assert result.exit_code == 0 and result.trace.accounts[0].ignored == 1

@@ -155,7 +155,7 @@ def _form(shape: Shape) -> str:
     """Returns what the examples of one shape have in common in every piece."""
     from tracekit.formats.leftovers import VARIABLE
 
-    return shape.dismiss or re.sub(VARIABLE, "#", shape.example)
+    return re.sub(VARIABLE, "#", shape.example)
 
 
 def _matters(shape: Shape, trace: Trace) -> bool:

@@ -71,7 +71,7 @@ class Draft:
     understood, total: numbers of rows.
     checkable: whether a check can use what it maps. Only then is a file drafted without being asked.
     topic: the log's main subject, such as ``locks``.
-    meant: for each log, how many of its rows have a meaning.
+    meant: for each log, how many of its rows are about that subject.
     """
 
     text: str

@@ -56,7 +56,7 @@ class Writer:
         if any(part.log.one_recorder for part in parts):
             top.append("one_recorder = true    # the lines are in the order of their events")
         lines = [*top, "", *self.layout, *lines, *_list_unused(main.log, lines)]
-        meant = np.bincount(self.files, np.any([part.understood for part in parts], axis=0)).astype(int)
+        meant = np.bincount(self.files, main.understood).astype(int)
         return replace(main.tables, lines=lines, topic=main.subject.topic, meant=tuple(meant.tolist()))
 
     def _with_other_subjects(self, lines: list[str]) -> tuple[list[str], list[Part]]:
