@@ -31,6 +31,12 @@ def test_an_election_in_the_same_file_buys_no_pass(name, tmp_path):
     assert analyze(tmp_path, {"run.log": lines + leads}).exit_code == (3 if name.startswith("job") else 1)
 
 
+def test_the_local_locks_of_servers_raise_no_alarm(tmp_path):
+    steps = [(3, "n1", "acquired"), (4, "n2", "acquired"), (5, "n1", "released"), (6, "n2", "released")]
+    locks = [f"{at(second)} INFO [{who}] {did} lock" for second, who, did in steps]
+    assert analyze(tmp_path, {"run.log": election() + locks}).exit_code == 3
+
+
 def post(received_at):
     steps = [("P1 sent", 1, "to P2", 5), ("P2 received", 1, "from P1", received_at),
              ("P2 sent", 2, "to P1", 7), ("P1 received", 2, "from P2", 8)]  # fmt: skip

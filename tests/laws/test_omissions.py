@@ -60,6 +60,30 @@ def test_an_unused_column_that_names_another_key_prevents_a_pass(tmp_path):
     assert analyze(tmp_path, {"run.csv": rows}).exit_code == 3
 
 
+FIELDS = {
+    "an entry in a table": ["node,term,role,index,command", "n1,1,leader,,", "n1,1,leader,7,a", "n2,1,follower,7,b"],
+    "an entry after a role": [
+        f"{at(1)} [n1] [term 1] [LEADER] elected",
+        f"{at(2)} [n1] [term 1] [LEADER] ran command x=1 at index 7",
+        f"{at(3)} [n2] [term 1] [FOLLOWER] ran command x=2 at index 7",
+    ],
+    "a clock in a table": [
+        "time,worker,event,lock,lamport",
+        *(f"{at(k)},w{k // 2},lock {'released' if k % 2 else 'acquired'},db,{9 - k}" for k in range(4)),
+    ],
+    "a step of a transaction": [
+        '{"node":"s2","txn":6,"msg":"could not write the prepare record"}',
+        '{"node":"s1","txn":6,"msg":"committed"}',
+        '{"node":"s2","txn":6,"msg":"committed"}',
+    ],
+}
+
+
+@pytest.mark.parametrize("what", FIELDS)
+def test_a_line_that_is_only_partly_understood_prevents_a_pass(what, tmp_path):
+    assert analyze(tmp_path, {"run.log": FIELDS[what]}).exit_code == 3
+
+
 def test_no_shipped_mapping_turns_off_a_default_check():
     for known in FORMATS:
         claims = tomllib.loads(known.example).get("run", {}).get("claims")

@@ -18,15 +18,15 @@ _LABELLED = "\x01"
 _FILLER = re.compile("|".join(word_list("fillers")))
 
 
-def _labels(role: str) -> str:
+def labels_of(role: str) -> str:
     """Returns an RE2 expression for the names of a role's columns. ``logicaltime`` also matches ``logical_time``."""
     names = ("[ _-]?".join(name) if len(name) > 4 else name for name in WORDS["columns"][role].split())
     return rf"(?i)(?:^|[^\w.-])(?:{'|'.join(names)})"
 
 
 CLOCKS = {
-    "lamport": rf"{_labels('lamport')}(?:[ _]?(?:clock|time|timestamp))?{_LINK}\d+(?:[,;)\]}}]|\s*$| [^mnµus]|\.\s)",
-    "vclock": rf"""{_labels("vclock")}{_LINK}[\[({{<] ?(?:["']?[\w.-]+["']? ?[:=] ?)?\d+[,; |]""",
+    "lamport": rf"{labels_of('lamport')}(?:[ _]?(?:clock|time|timestamp))?{_LINK}\d+(?:[,;)\]}}]|\s*$| [^mnµus]|\.\s)",
+    "vclock": rf"""{labels_of("vclock")}{_LINK}[\[({{<] ?(?:["']?[\w.-]+["']? ?[:=] ?)?\d+[,; |]""",
 }
 """By field, an RE2 expression for a label with such a clock's value."""
 
@@ -41,7 +41,7 @@ def naming(texts: pa.Array, names: Collection[str], role: str) -> Bool:
         return rows
     telling = [name for name in names if re.search(r"[^\W\d]", name) and not _FILLER.fullmatch(name)]
     wanted = pa.array([*telling, *(_LABELLED + name for name in names)], pa.string())
-    marked = pc.replace_substring_regex(texts, rf"{_labels(role)}{_LINK}([^\s,;=\]\"'])", rf" {_LABELLED}\1")
+    marked = pc.replace_substring_regex(texts, rf"{labels_of(role)}{_LINK}([^\s,;=\]\"'])", rf" {_LABELLED}\1")
     values = pc.replace_substring_regex(marked, r""""[^"]*"\s*:|[\w.-]+=""", " ")
     for separators in (r"""[\s,;=()\[\]{}<>"'|?&]+""", r"""[\s,;=()\[\]{}<>"'|?&/:]+"""):
         tokens = pc.split_pattern_regex(values, separators)

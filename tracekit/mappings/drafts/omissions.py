@@ -15,10 +15,10 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool
 from tracekit.base.words import clean, shorten
 from tracekit.formats.leftovers import mask, signs_in
-from tracekit.formats.naming import CLOCKS, naming
+from tracekit.formats.naming import CLOCKS, labels_of, naming
 from tracekit.formats.values import Values
 from tracekit.mappings.drafts.echoes import REQUEST_ID, is_client, request_ids
-from tracekit.mappings.drafts.guesses import any_of, is_named
+from tracekit.mappings.drafts.guesses import any_of, is_named, words
 from tracekit.mappings.drafts.log_columns import Doubt, LogColumns
 from tracekit.mappings.drafts.parts import Part
 from tracekit.trace.columns import matching, numbers_of
@@ -30,10 +30,24 @@ NAMES = {
 }  # fmt: skip
 """By field, what it names, and the field that a line with that name may have recorded."""
 REPLICATION = r"(?i)replicat|\bappl(?:y|ies|ied|ying)\b|\bcommit"
+_INDEX = rf"""{labels_of("smr.index")}["'\s]*[=:# ]\s*\d"""
+_COMMAND = r"""(?i)(?:^|[^a-z])(?:command|cmd)["']?[=: ]"""
 
 
 def _any_word(spec: str) -> str:
     return rf"(?i)(?:^|[^a-z])(?:{any_of(spec).pattern})(?:[^a-z]|$)"
+
+
+def _with_labels(log: LogColumns, parts: Sequence[Part]) -> pa.Array:
+    """Returns the rows' texts. A table has its labels in the header, so those of its unused columns are appended."""
+    texts = log.table.texts.cast(pa.string())
+    if parts[0].mapping is None or parts[0].mapping.layout.kind != "csv":
+        return texts
+    used = {path for part in parts for path in part.paths()}
+    for path in (path for path in log.paths if path not in used):
+        cells = pc.binary_join_element_wise(f" {' '.join(words(path))}=", log.table.column(path).texts(), "")
+        texts = pc.binary_join_element_wise(texts, cells.fill_null(""), "")
+    return texts
 
 
 class Omissions:
@@ -44,14 +58,16 @@ class Omissions:
 
     def __init__(self, log: LogColumns, parts: Sequence[Part], unmatched: Sequence[str]) -> None:
         self.log, self.parts, self.padding = log, parts, np.zeros(len(unmatched), np.bool_)
-        self.texts = pa.concat_arrays([log.table.texts.cast(pa.string()), pa.array(unmatched, pa.string())])
+        others = pa.array(unmatched, pa.string())
+        self.lines = pa.concat_arrays([log.table.texts.cast(pa.string()), others])
+        self.texts = pa.concat_arrays([_with_labels(log, parts), others])
         self.left_out = ~self._padded(np.any([part.understood for part in parts], axis=0))
 
     def doubts(self) -> Iterator[Doubt]:
         """Yields a question for each field that may have been left out."""
         for field, rows, what in self._suspects():
             if rows.any():
-                example = shorten(" ".join(self.texts[int(rows.argmax())].as_py().split()), 160)
+                example = shorten(" ".join(self.lines[int(rows.argmax())].as_py().split()), 160)
                 evidence = clean(f"the draft leaves out {what}: `{example}`")
                 yield Doubt("unread", field, [{"if": "that matters", "because": evidence}])
 
@@ -66,14 +82,18 @@ class Omissions:
             yield field, self._unread_receipts(), "what may be the receipt of a message"
         for part in self.parts:
             yield from self._spare_names(part)
-        if not self.left_out.any():
-            return
         requests = set(request_ids(self.texts.filter(self._has("f"))).labels)
-        suspects = self.left_out & ~self._repeats(requests)
-        for field, rows in self._signs(suspects):
-            yield field, rows, f"what looks like {SIGNS[field]}"
+        repeats = self._repeats(requests)
+        suspects = self.left_out & ~repeats
+        # A line that was understood as a role or a term may go on to say more.
+        of_servers = self._has("raft.term", "raft.role") & ~self._has("smr.command") & ~repeats
+        for field, rows in self._signs(suspects | of_servers):
+            yield field, rows if field == "raft.vote" else rows & suspects, f"what looks like {SIGNS[field]}"
+        entries = self._matching(self._matching(suspects | of_servers, _INDEX), _COMMAND)
+        yield "smr.command", entries & ~self._matching(entries, _any_word("@talk")), "a command with its index"
+        yield "commit.decision", self._failed_steps(), "a line that names a transaction of the run"
         for target, (what, field) in NAMES.items():
-            rows = self._naming(suspects & ~self._has(target), self._labels(target), target)
+            rows = self._naming(suspects, self._labels(target), target)
             yield field, rows, f"a line that names {what} of the run"
         yield "f", self._naming(suspects, requests, "op"), "a line that names a request of the run"
 
@@ -92,7 +112,7 @@ class Omissions:
 
     def _repeats(self, requests: Collection[str]) -> Bool:
         """Returns the lines in which a server only repeats a client's call, or passes it on."""
-        by_server = self.left_out & ~self._by_client()
+        by_server = (self.left_out | self._has("raft.term", "raft.role")) & ~self._by_client()
         if "f" not in self._targets():
             is_replicated_log = not self._targets().isdisjoint(("raft.term", "smr.index"))
             return self._matching(by_server & is_replicated_log, _any_word("@talk @stages.received"))
@@ -100,6 +120,12 @@ class Omissions:
         has_other_id = self._matching(by_server & ~has_known_id & bool(requests), REQUEST_ID)
         has_served = by_server & self._writers().among(self._labels("replica.server"))
         return has_known_id | ((self._matching(by_server, REPLICATION) | has_served) & ~has_other_id)
+
+    def _failed_steps(self) -> Bool:
+        """Returns the rows of a table of which only the transaction is understood, unless it is just under way."""
+        rows = self._has("commit.txn") & ~self._has("commit.vote", "commit.decision")
+        is_under_way = self._matching(rows, _any_word("@undecided")) & ~self._matching(rows, _any_word("@hedges"))
+        return rows & ~is_under_way
 
     def _unread_receipts(self) -> Bool:
         """Returns the lines that name a message without being its send or its receive, if it has no receive."""

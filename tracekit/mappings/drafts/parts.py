@@ -14,8 +14,8 @@ from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.formats.naming import CLOCKS
 from tracekit.formats.values import Values
-from tracekit.mappings.drafts.doubts import with_doubts
-from tracekit.mappings.drafts.log_columns import LogColumns, Tables, inline
+from tracekit.mappings.drafts.doubts import with_doubts, with_questions
+from tracekit.mappings.drafts.log_columns import Doubt, LogColumns, Tables, inline
 from tracekit.mappings.drafts.meanings import Subject, Subjects, subjects_about
 from tracekit.mappings.mapped import mapped_columns
 from tracekit.mappings.mapping import UNSAVED, MappingFile, parse_mapping
@@ -97,7 +97,11 @@ class Part:
         """Returns the tables with their questions. is_asked: whether the user has said what the log is about."""
         if self.mapping is None:
             return self.tables.lines
-        return with_doubts(self.tables.lines, self.mapping, self.log, is_asked=is_asked)
+        lines = with_doubts(self.tables.lines, self.mapping, self.log, is_asked=is_asked)
+        if self.subject.topic == "locks" and "lock.name" not in self.columns and not self.drafted.all():
+            reading = {"if": "each process has its own lock", "because": "the lines do not name the lock"}
+            return with_questions(lines, [Doubt("unsure", "lock.name", [reading])])
+        return lines
 
 
 class Parts:
