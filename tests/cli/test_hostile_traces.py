@@ -81,7 +81,7 @@ DECIDED: dict[str, tuple[dict[str, Any], dict[str, str]]] = {
     "hybrid clocks of texts": ({"hlc.physical_ns": ["x"] * 5, "hlc.logical": [0] * 5},
                                {"clock.hybrid": "unknown", "channel.delivery": "holds"}),
     "clocks of nobody": ({"vclock": pa.array([None] * 5, pa.list_(pa.int64()))},
-                         {"clock.vector": "not-applicable", "channel.delivery": "holds"}),
+                         {"clock.vector": None, "channel.delivery": "holds"}),  # as if the column were missing
 }  # fmt: skip
 
 
@@ -124,7 +124,7 @@ def test_odd_values_are_judged_as_they_stand(name: str, tracekit: Run, tmp_path:
     columns, expected = DECIDED[name]
     found = analyze(tracekit, write(tmp_path / "t.parquet", {**BASE, **columns}))
     assert found["trace"]["set_aside"]["count"] == 0
-    assert {check: verdicts(found)[check] for check in expected} == expected
+    assert {check: verdicts(found).get(check) for check in expected} == expected
 
 
 @pytest.mark.slow

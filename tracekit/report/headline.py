@@ -31,7 +31,7 @@ def verdict_line(result: RunResult, *, with_sizes: bool = False) -> str:
     """The `tally`, or for a pass what holds and how strong that is. with_sizes: also say how much was examined."""
     if result.verdict is not Verdict.HOLDS:
         return tally(result.required)
-    return "; ".join([name_held(result, with_sizes=with_sizes), *_about_operations(result.operation_count)])
+    return "; ".join([name_held(result, with_sizes=with_sizes), *about_operations(result.operation_count)])
 
 
 def name_held(result: RunResult, *, with_sizes: bool) -> str:
@@ -43,7 +43,7 @@ def name_held(result: RunResult, *, with_sizes: bool) -> str:
 def caveats(result: RunResult) -> str:
     """Only what limits a pass: ``3 of 17 Raft rules; 25 of 643 operations succeeded``. It may be empty."""
     partial = [_rules(rules) for rules in result.rule_counts if 0 < rules.held < rules.total]
-    return "; ".join([*partial, *_about_operations(result.operation_count)])
+    return "; ".join([*partial, *about_operations(result.operation_count)])
 
 
 def _rules(rules: RuleCount) -> str:
@@ -51,7 +51,7 @@ def _rules(rules: RuleCount) -> str:
     return f"{number} {FAMILY_NAMES.get(rules.family, rules.family)} rules"
 
 
-def _about_operations(operations: OperationCount | None) -> list[str]:
+def about_operations(operations: OperationCount | None) -> list[str]:
     """Says nothing if all succeeded and were checked, and no fault lasted."""
     if operations is None:
         return []

@@ -14,7 +14,7 @@ from tracekit.base.statements import Assumed, code_of
 from tracekit.base.words import as_sentence, clean, count, wrapped
 from tracekit.report.accounts import SHOWN_INPUTS, describe_accounts
 from tracekit.report.finding import Style, finding, plain, sentences
-from tracekit.report.headline import name_held, verdict_line
+from tracekit.report.headline import about_operations, name_held, verdict_line
 from tracekit.report.measurements import NOTHING_EXAMINED, extent, faults, measured, notable, undecided
 from tracekit.report.waterfall import waterfalls
 from tracekit.results import CheckResult, Verdict, Violation
@@ -109,14 +109,25 @@ def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: boo
     requests = waterfalls(result, width, style)
     closing = ["" if brief else _undecided_line(result, width), _assumptions_block(result, verbose, width)]
     if result.verdict is Verdict.HOLDS and not requests:
-        room = HEALTHY_LINES - len("\n".join(filter(None, [*blocks, *closing])).splitlines())
-        room = room if room > 0 else 2 * NOTABLE_LINES  # It is too long anyway.
-        return "\n".join(filter(None, [*blocks, _notable_block(result, width, room), *closing]))
+        full = _healthy(result, blocks, closing, width)
+        if len(full.splitlines()) <= HEALTHY_LINES or not about_operations(result.operation_count):
+            return full
+        # What became of the operations says more than the sizes do.
+        without_sizes = _verdict_block(result.verdict, verdict_line(result), style, width)
+        short = _healthy(result, [blocks[0], without_sizes], closing, width)
+        return short if len(short.splitlines()) <= HEALTHY_LINES else full
     also = _labelled_block("HOLDS", [name_held(result, with_sizes=True)], width) if holds and not result else ""
     room = 2 if brief else NOTABLE_LINES if result.verdict is Verdict.VIOLATED else 3 * NOTABLE_LINES
     blocks += requests
     blocks.append("\n".join(filter(None, [also, _notable_block(result, width, room), *closing])))
     return "\n\n".join(filter(None, blocks))
+
+
+def _healthy(result: RunResult, opening: Sequence[str], closing: Sequence[str], width: int) -> str:
+    """The output of a pass, with as many notable facts as fit."""
+    room = HEALTHY_LINES - len("\n".join(filter(None, [*opening, *closing])).splitlines())
+    room = room if room > 0 else 2 * NOTABLE_LINES  # It is too long anyway.
+    return "\n".join(filter(None, [*opening, _notable_block(result, width, room), *closing]))
 
 
 def _verdict_block(verdict: Verdict, words: str, style: Style, width: int) -> str:

@@ -39,7 +39,6 @@ def describe_transaction(fields: Mapping[str, Any]) -> str:
 
 EXPECTED = (
     Expected(("zab.zxid",), ("zab.log",), always=True),
-    Expected(("zab.digest",), ("zab.log",)),
     name_with("zab.zxid", "zab.epoch"),
 )
 

@@ -16,7 +16,7 @@ from tracekit.formats.naming import CLOCKS
 from tracekit.formats.values import Values
 from tracekit.mappings.drafts.doubts import with_doubts, with_questions
 from tracekit.mappings.drafts.log_columns import Doubt, LogColumns, Tables, inline
-from tracekit.mappings.drafts.meanings import Subject, Subjects, subjects_about
+from tracekit.mappings.drafts.meanings import CALLS, Subject, Subjects, subjects_about
 from tracekit.mappings.mapped import mapped_columns
 from tracekit.mappings.mapping import UNSAVED, MappingFile, parse_mapping
 from tracekit.mappings.templates import MEANING, UNFITTED
@@ -138,6 +138,8 @@ class Parts:
         topics, rows = {self.main.subject.topic}, self.main.understood
         if self.main.subject not in self.wanted or not rows.any():
             return
+        if "lock.mode" in self.main.columns:  # "read" and "write" are the modes of its locks
+            topics.add(CALLS)
         drafter = Subjects(self.log.select(rows))
         for subject in self.wanted[self.wanted.index(self.main.subject) :]:
             part = None if subject.topic in topics else self._draft(subject, drafter, rows)
