@@ -74,12 +74,14 @@ def test_a_possible_event_blocks_a_pass_until_it_is_dismissed(log: Log, message:
     result = analyze(log, [message], tmp_path)
     (shape,) = result.trace.accounts[0].shapes
     assert result.exit_code == 3 and shape.place == "run.log:5"
-    # Any other line may be a call or a change of role, or names a known lock.
-    unnamed = ("lease expired", "entering critical section", "acquired after waiting 5ms", "lock handed over to w3")
-    is_offered = message in unnamed
-    assert shape.dismiss == (harmless(message) if is_offered else "") and ("harmless." in str(result)) == is_offered
+    assert not shape.dismiss and "harmless." not in str(result), "an event is never suggested to be harmless"
     result = analyze(log, [message], tmp_path, f"{harmless('... ' + message)}\n")
     assert result.exit_code == 0 and result.trace.accounts[0].ignored == 1
+
+
+def test_a_line_about_another_lock_is_suggested_to_be_harmless(tmp_path: Path) -> None:
+    message = "lock watchdog acquired 3 samples"
+    assert harmless(message) in str(analyze(LOCKS, [message], tmp_path))
 
 
 @pytest.mark.parametrize("log", [RAFT, LOCKS, CALLS], ids=["raft", "locks", "calls"])

@@ -340,16 +340,18 @@ class Ledger(Rejects):
     def _may_be_dismissed(self, group: _Group, trace: Trace | None) -> bool:
         """Whether it is safe to suggest that some lines are harmless. People paste what the output suggests.
 
-        It is not for a damaged line, a call, an entry, a vote or a role. A line with the words of a lock may well be
-        about another thing, if the run's locks have names and it names none of them.
+        It is not for a damaged line, a call, an entry, a vote or a role. A line with the words of a lock is about
+        another thing only if the run's locks have names, and it gives another name. "lease expired" gives none.
         """
         if not group.fields:
             return True
         locks = trace.get("lock.name") if trace is not None and group.fields == ("lock.name",) else None
         if locks is None or locks.texts is None or self.reader == DRAFTED:
             return False
-        from tracekit.formats.naming import naming
+        from tracekit.formats.naming import names_some_lock, naming
 
+        if not names_some_lock(group.shape):
+            return False
         names = locks.texts.to_pylist()
         have_names = naming(self.take(sample(np.flatnonzero(self.status == USED))), names, "lock.name").any()
         return bool(have_names) and not naming(self.take(group.lines), names, "lock.name").any()

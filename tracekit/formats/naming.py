@@ -16,6 +16,9 @@ from tracekit.trace.columns import numbers_of
 _LINK = r"""["'\s]*[=:#\[ ]["'\s]*"""
 _LABELLED = "\x01"
 _FILLER = re.compile("|".join(word_list("fillers")))
+_NO_NAME = re.compile(
+    "|".join([*word_list("fillers"), *word_list("hedges"), *" ".join(WORDS["verbs"]["lock"].values()).split()])
+)
 
 
 def labels_of(role: str) -> str:
@@ -29,6 +32,12 @@ CLOCKS = {
     "vclock": rf"""{labels_of("vclock")}{_LINK}[\[({{<] ?(?:["']?[\w.-]+["']? ?[:=] ?)?\d+[,; |]""",
 }
 """By field, an RE2 expression for a label with such a clock's value."""
+
+
+def names_some_lock(text: str) -> bool:
+    """Whether a word for a lock is followed by a name, as in ``lock watchdog``, and not by a verb or a small word."""
+    following = re.findall(r"\b(?:lock|lease|mutex) ([a-z][\w-]*)", text.lower())
+    return any(not _NO_NAME.fullmatch(word) for word in following)
 
 
 def naming(texts: pa.Array, names: Collection[str], role: str) -> Bool:
