@@ -68,8 +68,8 @@ class Guesses:
         """Nothing can confirm this guess but a meaning for the lines, so both readings have the same advice."""
         for other in filter(_is_omission, self.mapping.other_readings):
             alternative = self._alternative(other)
-            advice = self._advice(f"give such lines a meaning, and then delete the line `{other.key}`")
-            chosen = f"no line that was left out records {other.target}"
+            advice = self._advice(f"map `{other.target}` in such lines, and then delete the line `{other.key}`")
+            chosen = f"the mapping reads every {other.target} that the log records"
             others = [replace(alternative, declare=advice)]
             self.made.append(Guess(Assumed.READER, chosen, "drafted", advice, others, mapping=self.mapping.title))
 
@@ -121,7 +121,7 @@ def with_open_questions(trace: Trace) -> tuple[Trace, list[str]]:
     A converted file stores questions. It cannot store readings, because trying one needs the original log.
     """
     questions = {
-        f"{guess.chosen}, but {other.evidence}. If that is right, {guess.declare} and convert again.": other
+        _as_question(guess, other): other
         for guess in guesses_among(trace.inferred)
         if "mapping" in guess.facts
         for other in guess.alternatives
@@ -129,6 +129,12 @@ def with_open_questions(trace: Trace) -> tuple[Trace, list[str]]:
     unsure, unread = ([text for text, other in questions.items() if v in other.reverses] for v in (VIOLATION, PASS))
     run = replace(trace.run, unsure=(*trace.run.unsure, *unsure), unread=(*trace.run.unread, *unread))
     return replace(trace, run=run) if questions else trace, list(questions)
+
+
+def _as_question(guess: Guess, other: Alternative) -> str:
+    """A guess with one step for both readings cannot simply be confirmed."""
+    condition = "To settle that" if guess.declare == other.declare else "If that is right"
+    return f"{guess.chosen}, but {other.evidence}. {condition}, {guess.declare} and convert again."
 
 
 def _describe(source: Source) -> str:
