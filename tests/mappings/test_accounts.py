@@ -80,7 +80,7 @@ def test_a_possible_event_blocks_a_pass_until_it_is_dismissed(log: Log, message:
 
 
 def test_a_line_about_another_lock_is_suggested_to_be_harmless(tmp_path: Path) -> None:
-    message = "lock watchdog acquired 3 samples"
+    message = "lease watchdog expired after 3 samples"
     assert harmless(message) in str(analyze(LOCKS, [message], tmp_path))
 
 
