@@ -19,6 +19,9 @@ VALUE_OF, NODE, PLACE, BUCKET, AMONG, HEAD, LINK, MASKS = 0, 1, 2, 3, 4, 5, 6, 7
 MAX_SCANNED = 256
 """How many earlier configurations with the same value a new one is compared with."""
 
+UNANSWERED_COST = 3
+"""In a score, an operation that never completes counts this many times, because it could have served at any time."""
+
 
 @kernel
 def copy_row(source: Array, side: int, row: int, target: Array, new_side: int, new: int) -> None:
@@ -41,14 +44,47 @@ def dominates(configs: Array, side: int, row: int, other: int, words: int) -> bo
 
 
 @kernel
+def hash_row(configs: Array, side: int, row: int) -> int:
+    """Hashes a configuration's value and masks."""
+    digest = configs[side, row, VALUE_OF]
+    for column in range(MASKS, configs.shape[2]):
+        digest = mix(digest, configs[side, row, column])
+    return int(digest)
+
+
+@kernel
+def find_value(configs: Array, side: int, value: int) -> int:
+    """The slot of a value in the table HEAD, or the empty slot where it belongs."""
+    size = configs.shape[1]
+    among = mix(value, 0) & (size - 1)
+    while configs[side, among, HEAD] > 0 and configs[side, configs[side, among, HEAD] - 1, VALUE_OF] != value:
+        among = (among + 1) & (size - 1)
+    return int(among)
+
+
+@kernel
+def is_latest(configs: Array, side: int, row: int) -> bool:
+    """Whether no later row of the set has the same value."""
+    return bool(configs[side, configs[side, row, AMONG], HEAD] == row + 1)
+
+
+@kernel
+def merge(configs: Array, side: int, row: int, words: int) -> None:
+    """Changes a new row so that it also dominates the set's latest row with the same value."""
+    latest = configs[side, find_value(configs, side, configs[side, row, VALUE_OF]), HEAD] - 1
+    if latest < 0:
+        return
+    for w in range(MASKS, MASKS + words):
+        configs[side, row, w] |= configs[side, latest, w]
+        configs[side, row, w + words] &= configs[side, latest, w + words]
+
+
+@kernel
 def insert(configs: Array, side: int, count: int, words: int) -> bool:
     """Adds the row `count` to its set's hash tables. Returns False if the set has an equal or dominating row."""
     size = configs.shape[1]
     last = MASKS + 2 * words
-    h = configs[side, count, VALUE_OF]
-    for column in range(MASKS, last):
-        h = mix(h, configs[side, count, column])
-    place = h & (size - 1)
+    place = hash_row(configs, side, count) & (size - 1)
     while configs[side, place, BUCKET] > 0:
         other = configs[side, place, BUCKET] - 1
         if configs[side, other, VALUE_OF] == configs[side, count, VALUE_OF]:
@@ -60,10 +96,7 @@ def insert(configs: Array, side: int, count: int, words: int) -> bool:
             if same:
                 return False
         place = (place + 1) & (size - 1)
-    value = configs[side, count, VALUE_OF]
-    among = mix(value, 0) & (size - 1)
-    while configs[side, among, HEAD] > 0 and configs[side, configs[side, among, HEAD] - 1, VALUE_OF] != value:
-        among = (among + 1) & (size - 1)
+    among = find_value(configs, side, configs[side, count, VALUE_OF])
     link = configs[side, among, HEAD]
     other, scanned = link - 1, 0
     while other >= 0 and scanned < MAX_SCANNED:
@@ -117,37 +150,67 @@ def prune(configs: Array, side: int, count: int, words: int) -> int:
 
 
 @kernel
-def used(configs: Array, side: int, row: int, words: int) -> int:
-    """Scores how much a configuration has used up or still needs. A lower score leaves more options."""
+def move_set(old: Array, side: int, count: int, configs_out: Array) -> None:
+    """Moves a set into a larger array. Every row keeps its number."""
+    size = configs_out.shape[1]
+    for row in range(count):
+        copy_row(old, side, row, configs_out, side, row)
+        place = hash_row(configs_out, side, row) & (size - 1)
+        while configs_out[side, place, BUCKET] > 0:
+            place = (place + 1) & (size - 1)
+        configs_out[side, place, BUCKET] = row + 1
+        configs_out[side, row, PLACE] = place
+        among = find_value(configs_out, side, configs_out[side, row, VALUE_OF])
+        configs_out[side, row, LINK] = configs_out[side, among, HEAD]
+        configs_out[side, among, HEAD] = row + 1
+        configs_out[side, row, AMONG] = among
+
+
+@kernel
+def count_bits(word: int) -> int:
+    """The number of ones in a word that is not negative."""
     bits = 0
-    for w in range(MASKS, MASKS + words):
-        rest = configs[side, row, w + words]
-        while rest:
-            rest &= rest - 1
-            bits += 1
-        rest = configs[side, row, w]
-        while rest:
-            rest &= rest - 1
-            bits -= 1
+    while word:
+        word &= word - 1
+        bits += 1
     return bits
 
 
 @kernel
-def choose(configs: Array, side: int, count: int, most: int, words: int) -> int:
-    """Keeps the `most` configurations with the lowest score, and returns how many remain."""
-    widest = 64 * words
-    histogram = np.zeros(2 * widest + 1, np.int64)
+def score(configs: Array, side: int, count: int, unanswered: Array, scores_out: Array) -> None:
+    """Scores what each configuration has used up or still needs, unlike others. A lower score leaves more options."""
+    words = len(unanswered)
+    for w in range(words):
+        free_in_some, needed_in_all = 0, -1
+        for row in range(count):
+            free_in_some |= configs[side, row, MASKS + w]
+            needed_in_all &= configs[side, row, MASKS + words + w]
+        for row in range(count):
+            used = free_in_some & ~configs[side, row, MASKS + w]
+            needed = configs[side, row, MASKS + words + w] & ~needed_in_all
+            scores_out[row] += count_bits(used & ~unanswered[w]) + count_bits(needed & ~unanswered[w])
+            scores_out[row] += UNANSWERED_COST * count_bits(used & unanswered[w])
+
+
+@kernel
+def choose(configs: Array, side: int, count: int, width: int, unanswered: Array) -> int:
+    """Keeps the `width` configurations with the lowest score, and returns how many remain."""
+    scores = np.zeros(count, np.int64)
+    score(configs, side, count, unanswered, scores)
+    highest = 0
     for row in range(count):
-        histogram[widest + used(configs, side, row, words)] += 1
-    limit, room = 0, most
+        highest = max(highest, scores[row])
+    histogram = np.zeros(highest + 1, np.int64)
+    for row in range(count):
+        histogram[scores[row]] += 1
+    limit, room = 0, width
     while room >= histogram[limit]:
         room -= histogram[limit]
         limit += 1
     forget(configs, side, count)
     for row in range(count):
-        bits = widest + used(configs, side, row, words)
-        if bits == limit:
+        if scores[row] == limit:
             room -= 1
-        if bits > limit or (bits == limit and room < 0):
+        if scores[row] > limit or (scores[row] == limit and room < 0):
             configs[side, row, VALUE_OF] = -1 - configs[side, row, VALUE_OF]
-    return rehash(configs, side, count, words)
+    return rehash(configs, side, count, len(unanswered))

@@ -25,6 +25,13 @@ rules keep the sets small:
 * A configuration dominates another with the same value if it needs no more and has no less free. The other is
   dropped. This is only an optimization, so only a window of the set is scanned.
 
+Operations that never complete are the *reserve*. Each could double the number of configurations, so they are tried in
+rounds, after everything else: first no such operation, then one, then two.
+
+The sweep is exact unless it is told otherwise. As a *beam*, it keeps only the most promising configurations, and stops
+the rounds soon after the first survivor. When *merging*, it replaces all configurations of a value by one that
+dominates them all, so it may accept too much but never too little.
+
 The memory is two sets of configurations over the open operations. It does not grow with the length of the history.
 """
 
@@ -35,100 +42,81 @@ from numpy.typing import NDArray
 
 from tracekit.kernels.engine import kernel
 
-from .linearizability_configurations import (
-    AMONG,
-    BUCKET,
-    HEAD,
-    LINK,
-    MASKS,
-    NODE,
-    PLACE,
-    VALUE_OF,
-    choose,
-    copy_row,
-    forget,
-    insert,
-    prune,
-    rehash,
-)  # fmt: skip
-from .linearizability_transitions import (
-    AFTER,
-    DEADLINE,
-    EFFECT,
-    PLAIN,
-    REQUIRED,
-    SAME,
-    SLOT,
-    STAYS,
-    UNTABLED,
-    VALUE,
-    fits,
-    lookup,
-    mix,
-    step,
-)  # fmt: skip
+from .linearizability_configurations import MASKS, NODE, VALUE_OF, choose, forget, is_latest, prune, rehash
+from .linearizability_extensions import answer, copy_without, extend, is_free, is_needed, mask_at, survive, uncover
+from .linearizability_layout import (
+    ARGUMENT,
+    BETWEEN_EVENTS,
+    BITS,
+    COMPLETING,
+    COUNT,
+    DROPPED,
+    END_EVENT,
+    EVENT,
+    FAILED_AT,
+    FINAL,
+    FIRST_EVENT,
+    FULL,
+    GIVEN,
+    HOLDS,
+    INITIAL,
+    KEY,
+    MERGING,
+    MISSING,
+    NEXT,
+    NOT_BEGUN,
+    OBSERVERS,
+    PAUSED,
+    PEAK,
+    PENDING,
+    PLAIN_WRITES,
+    QUEUE,
+    RESERVE,
+    RESERVE_QUEUE,
+    ROUND_END,
+    SIDE,
+    SLOTS,
+    SPARE_ROUNDS,
+    SPARE_ROUNDS_LEFT,
+    STAGE,
+    STATE,
+    STEPS,
+    STUCK,
+    UNANSWERED,
+    VACANT,
+    VERDICT,
+    WIDTH,
+    WORDS,
+    WORK_MASKS,
+)
+from .linearizability_transitions import DEADLINE, EFFECT, PLAIN, REQUIRED, SLOT, STAYS, UNTABLED, VALUE, fits, lookup
 
 Array = NDArray[np.int64]
-Branch = tuple[int, int, int, bool]
 
-# The entries of `progress`, which lets the sweep stop after any step and resume. LOOKED is 1 if some observers need the
-# transition table. MOST is the beam width after a completion, and CUT is 1 if the key exceeded it.
-KEY, EVENT, SIDE, COUNT, NEXT, QUEUE, STEPS, PENDING = 0, 1, 2, 3, 4, 5, 6, 7
-VACANT, LOGGED, STATE, ARGUMENT, STAGE, STAMP, PEAK, SLOTS, WORDS, GIVEN = 8, 9, 10, 11, 12, 13, 14, 15, 16, 17
-LOOKED, MOST, CUT = 18, 19, 20
-PROGRESS = 21
-
-# The columns of `keys`, which has one row per key. FINAL is the log entry of one final configuration.
-FIRST_EVENT, END_EVENT, INITIAL, VERDICT, FAILED_AT, FINAL = 0, 1, 2, 3, 4, 5
-
-HOLDS, VIOLATED, PAUSED, FULL, MISSING = 1, 2, 3, 4, 5
-OVERFLOW = 6
-BITS = 62
 PRUNE_FROM = 32
 """Sets with at least this many configurations are worth pruning."""
 
-SPARE = 4
-"""A beam is chosen from this many times as many candidates."""
+CANDIDATES = 4
+"""A beam is chosen from up to this many times its width in survivors."""
+
+QUEUED, QUEUED_IF_STUCK = 4, 64
+"""A beam extends up to this many times its width in configurations at one completion; more while none survives."""
 
 
 @kernel
-def has_transitions(progress: Array, actions: Array, work: Array, state: int, transitions: Array) -> bool:
-    """Whether the table has every open observer's transition from a state. If not, sets STATE and ARGUMENT."""
-    if not progress[LOOKED]:
-        return True
-    for position in range(progress[PENDING]):
-        op = work[position]
-        if actions[op, EFFECT] == STAYS and lookup(transitions, state, actions[op, VALUE], 0) == UNTABLED:
-            progress[STATE] = state
-            progress[ARGUMENT] = actions[op, VALUE]
-            return False
-    return True
-
-
-@kernel
-def move_sets(progress: Array, old: Array, configs: Array) -> None:
-    """Moves both sets into larger arrays."""
-    words = progress[WORDS]
-    for side in range(2):
-        count = progress[COUNT] if side == progress[SIDE] else progress[NEXT]
-        for row in range(count):
-            copy_row(old, side, row, configs, side, row)
-            h = old[side, row, VALUE_OF]
-            for column in range(MASKS, MASKS + 2 * words):
-                h = mix(h, old[side, row, column])
-            size = configs.shape[1]
-            place = h & (size - 1)
-            while configs[side, place, BUCKET] > 0:
-                place = (place + 1) & (size - 1)
-            configs[side, place, BUCKET] = row + 1
-            configs[side, row, PLACE] = place
-            value = configs[side, row, VALUE_OF]
-            among = mix(value, 0) & (size - 1)
-            while configs[side, among, HEAD] > 0 and configs[side, configs[side, among, HEAD] - 1, VALUE_OF] != value:
-                among = (among + 1) & (size - 1)
-            configs[side, row, LINK] = configs[side, among, HEAD]
-            configs[side, among, HEAD] = row + 1
-            configs[side, row, AMONG] = among
+def open_key(progress: Array, keys: Array, work: Array) -> None:
+    """Goes to a key's first event, before which no operation is open."""
+    slots = progress[SLOTS]
+    for slot in range(slots):
+        work[slots + slot] = slots - 1 - slot
+    work[mask_at(progress, 0) : mask_at(progress, WORK_MASKS)] = 0
+    progress[PENDING] = 0
+    progress[RESERVE] = 0
+    progress[VACANT] = slots
+    progress[EVENT] = keys[progress[KEY], FIRST_EVENT]
+    progress[PEAK] = 1
+    progress[DROPPED] = 0
+    progress[STAGE] = BETWEEN_EVENTS
 
 
 @kernel
@@ -137,54 +125,69 @@ def begin(progress: Array, keys: Array, work: Array, configs: Array) -> None:
     side = progress[SIDE]
     forget(configs, side, progress[COUNT])
     forget(configs, 1 - side, progress[NEXT])
-    key = progress[KEY]
-    slots = progress[SLOTS]
-    for slot in range(slots):
-        work[slots + slot] = slots - 1 - slot
-    for w in range(2 * progress[WORDS]):
-        work[2 * slots + w] = 0
-    for column in range(MASKS, configs.shape[2]):
-        configs[side, 0, column] = 0
-    configs[side, 0, VALUE_OF] = keys[key, INITIAL]
+    configs[side, 0, MASKS:] = 0
+    configs[side, 0, VALUE_OF] = keys[progress[KEY], INITIAL]
     configs[side, 0, NODE] = -1
     progress[COUNT] = rehash(configs, side, 1, progress[WORDS])
     progress[NEXT] = 0
-    progress[PENDING] = 0
-    progress[VACANT] = slots
-    progress[EVENT] = keys[key, FIRST_EVENT]
-    progress[PEAK] = 1
-    progress[CUT] = 0
-    progress[STAGE] = 1
+    open_key(progress, keys, work)
 
 
 @kernel
-def on_invoke(progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, op: int) -> int:
-    """Opens an operation: gives it a slot and adds it to every configuration. It may return MISSING, like `extend`."""
-    words, slots = progress[WORDS], progress[SLOTS]
-    if actions[op, EFFECT] == STAYS and actions[op, VALUE] >= 0:
-        for row in range(progress[COUNT]):
-            state = configs[progress[SIDE], row, VALUE_OF]
-            if lookup(transitions, state, actions[op, VALUE], 0) == UNTABLED:
-                progress[STATE] = state
-                progress[ARGUMENT] = actions[op, VALUE]
-                return MISSING
+def take_slot(progress: Array, actions: Array, work: Array, op: int) -> None:
+    """Gives an operation a slot, and lists it as open."""
     progress[VACANT] -= 1
-    slot = work[slots + progress[VACANT]]
+    slot = work[progress[SLOTS] + progress[VACANT]]
     actions[op, SLOT] = slot
+    word, bit = slot // BITS, 1 << (slot % BITS)
+    if actions[op, PLAIN]:
+        work[mask_at(progress, PLAIN_WRITES) + word] |= bit
+    if actions[op, EFFECT] == STAYS:
+        work[mask_at(progress, OBSERVERS) + word] |= bit
+    if not actions[op, REQUIRED]:
+        work[mask_at(progress, UNANSWERED) + word] |= bit
+        progress[RESERVE] += 1
+        work[progress[SLOTS] - progress[RESERVE]] = op
+        return
     position = progress[PENDING]
     while position > 0 and actions[work[position - 1], DEADLINE] > actions[op, DEADLINE]:
         work[position] = work[position - 1]
         position -= 1
     work[position] = op
     progress[PENDING] += 1
-    word = slot // BITS
-    bit = 1 << (slot % BITS)
-    side = progress[SIDE]
+
+
+@kernel
+def free_slot(progress: Array, actions: Array, work: Array, op: int) -> None:
+    """Frees the slot of a completed operation, which is the first of the pending ones."""
+    slot = actions[op, SLOT]
+    for position in range(1, progress[PENDING]):
+        work[position - 1] = work[position]
+    progress[PENDING] -= 1
+    work[progress[SLOTS] + progress[VACANT]] = slot
+    progress[VACANT] += 1
+    word, bit = slot // BITS, 1 << (slot % BITS)
+    work[mask_at(progress, PLAIN_WRITES) + word] &= ~bit
+    work[mask_at(progress, OBSERVERS) + word] &= ~bit
+    actions[op, SLOT] = -1
+
+
+@kernel
+def on_invoke(progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, op: int) -> int:
+    """Opens an operation and adds it to every configuration. It may return MISSING, like `extend`."""
+    side, words = progress[SIDE], progress[WORDS]
     observer = actions[op, EFFECT] == STAYS
-    if actions[op, PLAIN]:
-        work[2 * slots + word] |= bit
-    if observer:
-        work[2 * slots + words + word] |= bit
+    if observer and not actions[op, REQUIRED]:
+        return HOLDS
+    if observer and actions[op, VALUE] >= 0:
+        for row in range(progress[COUNT]):
+            state = configs[side, row, VALUE_OF]
+            if lookup(transitions, state, actions[op, VALUE], 0) == UNTABLED:
+                progress[STATE] = state
+                progress[ARGUMENT] = actions[op, VALUE]
+                return MISSING
+    take_slot(progress, actions, work, op)
+    word, bit = actions[op, SLOT] // BITS, 1 << (actions[op, SLOT] % BITS)
     for row in range(progress[COUNT]):
         if observer and not fits(actions, op, configs[side, row, VALUE_OF], transitions):
             configs[side, row, MASKS + words + word] |= bit
@@ -194,21 +197,6 @@ def on_invoke(progress: Array, actions: Array, work: Array, configs: Array, tran
             if not observer and (actions[op, REQUIRED] or actions[op, PLAIN]):
                 configs[side, row, MASKS + words + word] |= bit
     return HOLDS
-
-
-@kernel
-def free_slot(progress: Array, actions: Array, work: Array, op: int) -> None:
-    """Frees the slot of a completed operation, which is the first of the open ones."""
-    slots, words = progress[SLOTS], progress[WORDS]
-    slot = actions[op, SLOT]
-    for position in range(1, progress[PENDING]):
-        work[position - 1] = work[position]
-    progress[PENDING] -= 1
-    work[slots + progress[VACANT]] = slot
-    progress[VACANT] += 1
-    work[2 * slots + slot // BITS] &= ~(1 << (slot % BITS))
-    work[2 * slots + words + slot // BITS] &= ~(1 << (slot % BITS))
-    actions[op, SLOT] = -1
 
 
 @kernel
@@ -227,247 +215,127 @@ def release(progress: Array, actions: Array, configs: Array, op: int, word: int,
 
 
 @kernel
-def survive(progress: Array, configs: Array, source: int, row: int, word: int, bit: int) -> bool:
-    """Adds a configuration in which the completing operation has taken effect to the next set."""
-    words = progress[WORDS]
-    target = 1 - progress[SIDE]
-    count = progress[NEXT]
-    copy_row(configs, source, row, configs, target, count)
-    configs[target, count, MASKS + word] &= ~bit
-    configs[target, count, MASKS + words + word] &= ~bit
-    if insert(configs, target, count, words):
-        progress[NEXT] += 1
-        return True
-    return False
-
-
-@kernel
-def answer(
-    progress: Array,
-    actions: Array,
-    work: Array,
-    configs: Array,
-    transitions: Array,
-    row: int,
-    state: int,
-    hidden: int,
-) -> None:
-    """Satisfies the open observers that fit a value. If the value was hidden, only those that were open then."""
-    side, words, slots = progress[SIDE], progress[WORDS], progress[SLOTS]
-    waiting = 0
-    for w in range(words):
-        waiting |= configs[side, row, MASKS + words + w] & work[2 * slots + words + w]
-    if waiting == 0:
-        return
-    for position in range(progress[PENDING]):
-        op = work[position]
-        if actions[op, EFFECT] == STAYS and fits(actions, op, state, transitions):
-            word, bit = actions[op, SLOT] // BITS, 1 << (actions[op, SLOT] % BITS)
-            if not hidden or configs[side, row, MASKS + word] & bit:
-                configs[side, row, MASKS + words + word] &= ~bit
-                configs[side, row, MASKS + word] |= bit
-
-
-@kernel
-def copy_without(progress: Array, actions: Array, configs: Array, row: int, op: int) -> int:
-    """Appends a copy of a configuration in which one operation is no longer free, and returns its row."""
-    side, words = progress[SIDE], progress[WORDS]
-    new = progress[COUNT]
-    copy_row(configs, side, row, configs, side, new)
-    word, bit = actions[op, SLOT] // BITS, 1 << (actions[op, SLOT] % BITS)
-    configs[side, new, MASKS + word] &= ~bit
-    configs[side, new, MASKS + words + word] &= ~bit
-    return int(new)
-
-
-@kernel
-def child(
-    progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, row: int, op: int, state: int
-) -> int:
-    """Appends the configuration that results when an open operation takes effect, and returns its row."""
-    side, words, slots = progress[SIDE], progress[WORDS], progress[SLOTS]
-    new = copy_without(progress, actions, configs, row, op)
-    configs[side, new, VALUE_OF] = state
-    if actions[op, PLAIN]:
-        for w in range(words):
-            configs[side, new, MASKS + words + w] &= ~work[2 * slots + w]
-            configs[side, new, MASKS + w] |= work[2 * slots + words + w]
-    answer(progress, actions, work, configs, transitions, new, state, False)
-    return new
-
-
-@kernel
-def note(progress: Array, log: Array, parent: int, entry: int, state: int) -> None:
-    """Logs a step if there is space: the operation, or -1 - operation if it was hidden, and the value."""
-    logged = progress[LOGGED]
-    if logged < len(log):
-        log[logged, 0] = parent
-        log[logged, 1] = entry
-        log[logged, 2] = state
-        progress[LOGGED] = logged + 1
-
-
-@kernel
-def uncover(
-    progress: Array,
-    actions: Array,
-    work: Array,
-    configs: Array,
-    transitions: Array,
-    log: Array,
-    row: int,
-    completing: int,
-) -> None:
-    """Satisfies a completing observer with each write that was hidden while both were open."""
-    side, words = progress[SIDE], progress[WORDS]
-    marks = 2 * progress[SLOTS] + 2 * words
-    own_word, own_bit = actions[completing, SLOT] // BITS, 1 << (actions[completing, SLOT] % BITS)
-    if not configs[side, row, MASKS + own_word] & own_bit:
-        return
-    progress[STAMP] += 1
-    for position in range(progress[PENDING]):
-        op = work[position]
-        word, bit = actions[op, SLOT] // BITS, 1 << (actions[op, SLOT] % BITS)
-        hidden = configs[side, row, MASKS + word] & ~configs[side, row, MASKS + words + word] & bit
-        if not actions[op, PLAIN] or not hidden or not fits(actions, completing, actions[op, EFFECT], transitions):
-            continue
-        if work[marks + actions[op, SAME]] == progress[STAMP]:
-            continue
-        work[marks + actions[op, SAME]] = progress[STAMP]
-        new = copy_without(progress, actions, configs, row, op)
-        answer(progress, actions, work, configs, transitions, new, actions[op, EFFECT], True)
-        configs[side, new, NODE] = progress[LOGGED] if progress[LOGGED] < len(log) else -1
-        if survive(progress, configs, side, new, own_word, own_bit):
-            note(progress, log, configs[side, row, NODE], -1 - op, configs[side, row, VALUE_OF])
-
-
-@kernel
-def enables(
-    progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, row: int, state: int
-) -> bool:
-    """Whether this value enables some free operation that inspects the value."""
-    for position in range(progress[PENDING]):
-        op = work[position]
-        if actions[op, EFFECT] == STAYS or actions[op, PLAIN]:
-            continue
-        slot = actions[op, SLOT]
-        free = configs[progress[SIDE], row, MASKS + slot // BITS] & (1 << (slot % BITS))
-        if free and fits(actions, op, state, transitions):
-            return True
-    return False
-
-
-@kernel
-def waits(progress: Array, actions: Array, configs: Array, row: int, op: int) -> bool:
-    """Whether an operation must wait for an earlier one of its own process that has not taken effect."""
-    before = actions[op, AFTER]
-    if before < 0 or actions[before, SLOT] < 0:
-        return False
-    slot = actions[before, SLOT]
-    return bool(configs[progress[SIDE], row, MASKS + slot // BITS] & (1 << (slot % BITS)))
-
-
-@kernel
-def branch(
-    progress: Array,
-    actions: Array,
-    work: Array,
-    configs: Array,
-    transitions: Array,
-    log: Array,
-    row: int,
-    chosen: Branch,
-) -> None:
-    """Adds one configuration. chosen: the operation, the new value, the completing operation, and if it is done."""
-    op, state, completing, done = chosen
-    side, words = progress[SIDE], progress[WORDS]
-    new = child(progress, actions, work, configs, transitions, row, op, state)
-    configs[side, new, NODE] = progress[LOGGED] if progress[LOGGED] < len(log) else -1
-    if done:
-        slot = actions[completing, SLOT]
-        taken = survive(progress, configs, side, new, slot // BITS, 1 << (slot % BITS))
-    else:
-        taken = insert(configs, side, new, words)
-        if taken:
-            progress[COUNT] += 1
-    if taken:
-        note(progress, log, configs[side, row, NODE], op, state)
-
-
-@kernel
-def extend(
-    progress: Array,
-    actions: Array,
-    work: Array,
-    configs: Array,
-    transitions: Array,
-    log: Array,
-    row: int,
-    completing: int,
-) -> int:
-    """Extends one configuration by each possible next operation.
-
-    Returns MISSING if a transition must be computed first, and FULL if the sets need larger arrays. It is then called
-    again, and skips what it has already done.
-    """
-    side, words = progress[SIDE], progress[WORDS]
-    marks = 2 * progress[SLOTS] + 2 * words
-    observer = actions[completing, EFFECT] == STAYS
-    before = configs[side, row, VALUE_OF]
-    progress[STAMP] += 1
-    for position in range(progress[PENDING]):
-        op = work[position]
-        slot = actions[op, SLOT]
-        if actions[op, EFFECT] == STAYS or not configs[side, row, MASKS + slot // BITS] & (1 << (slot % BITS)):
-            continue
-        if work[marks + actions[op, SAME]] == progress[STAMP] or waits(progress, actions, configs, row, op):
-            continue
-        work[marks + actions[op, SAME]] = progress[STAMP]
-        nth, more = 0, 1
-        while more:
-            entry = step(actions, op, before, nth, transitions)
-            if entry == UNTABLED:
-                progress[STATE] = before
-                progress[ARGUMENT] = actions[op, VALUE]
-                return MISSING
-            if entry < 0:
-                break
-            state, more = entry >> 1, entry & 1
-            nth += 1
-            if not has_transitions(progress, actions, work, state, transitions):
-                return MISSING
-            if progress[COUNT] + 2 >= configs.shape[1] // 2 or progress[NEXT] + 2 >= configs.shape[1] // 2:
-                return FULL
-            done = op == completing or (observer and fits(actions, completing, state, transitions))
-            idle = not done and actions[op, PLAIN]
-            if idle and not enables(progress, actions, work, configs, transitions, row, state):
-                continue
-            branch(progress, actions, work, configs, transitions, log, row, (op, state, completing, done))
-    return HOLDS
+def is_settled(progress: Array, actions: Array, configs: Array, row: int, op: int) -> bool:
+    """Whether an operation has taken effect, or is satisfied, in a configuration."""
+    if actions[op, EFFECT] == STAYS:
+        return not is_needed(progress, actions, configs, row, op)
+    return not is_free(progress, actions, configs, row, op)
 
 
 @kernel
 def resolve(
     progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, log: Array, row: int, op: int
 ) -> int:
-    """Computes the successors of one configuration at a completion. It may return MISSING or FULL, like `extend`."""
-    side, words = progress[SIDE], progress[WORDS]
-    word, bit = actions[op, SLOT] // BITS, 1 << (actions[op, SLOT] % BITS)
-    needed = configs[side, row, MASKS + words + word] & bit
-    if actions[op, EFFECT] == STAYS:
-        if not needed:
-            survive(progress, configs, side, row, word, bit)
-            return HOLDS
-        uncover(progress, actions, work, configs, transitions, log, row, op)
-    elif not configs[side, row, MASKS + word] & bit:
-        survive(progress, configs, side, row, word, bit)
+    """Computes the successors of one configuration by pending operations. It may return MISSING or FULL."""
+    if is_settled(progress, actions, configs, row, op):
+        survive(progress, actions, configs, row, op)
         return HOLDS
-    elif not needed and row < progress[GIVEN]:
+    if progress[MERGING] and row >= progress[GIVEN] and not is_latest(configs, progress[SIDE], row):
+        return HOLDS
+    progress[STEPS] -= 4 + 4 * progress[PENDING]
+    pending = (0, progress[PENDING])
+    if actions[op, EFFECT] == STAYS:
+        uncover(progress, actions, work, configs, transitions, log, row, op, pending)
+    elif row < progress[GIVEN] and not is_needed(progress, actions, configs, row, op):
         # This applies only to configurations from before this event. In the others, this write would not come last.
         new = copy_without(progress, actions, configs, row, op)
-        answer(progress, actions, work, configs, transitions, new, actions[op, EFFECT], True)
-        survive(progress, configs, side, new, word, bit)
-    return extend(progress, actions, work, configs, transitions, log, row, op)
+        if actions[op, PLAIN]:
+            answer(progress, actions, work, configs, transitions, new, actions[op, EFFECT], True)
+        survive(progress, actions, configs, new, op)
+    return extend(progress, actions, work, configs, transitions, log, row, op, pending)
+
+
+@kernel
+def resolve_from_reserve(
+    progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, log: Array, row: int, op: int
+) -> int:
+    """Computes the successors of one configuration by operations that never complete."""
+    if is_settled(progress, actions, configs, row, op):
+        return HOLDS
+    if progress[MERGING] and not is_latest(configs, progress[SIDE], row):
+        return HOLDS
+    progress[STEPS] -= 4 + progress[RESERVE]
+    reserve = (progress[PENDING], progress[PENDING] + progress[RESERVE])
+    if actions[op, EFFECT] == STAYS:
+        uncover(progress, actions, work, configs, transitions, log, row, op, reserve)
+    return extend(progress, actions, work, configs, transitions, log, row, op, reserve)
+
+
+@kernel
+def start_completion(progress: Array, configs: Array) -> None:
+    """Indexes the set again, since invocations have changed its rows, and puts it into the queues."""
+    side, words = progress[SIDE], progress[WORDS]
+    forget(configs, side, progress[COUNT])
+    progress[COUNT] = rehash(configs, side, progress[COUNT], words)
+    if progress[COUNT] >= PRUNE_FROM or progress[MERGING]:
+        progress[COUNT] = prune(configs, side, progress[COUNT], words)
+    progress[STEPS] -= progress[COUNT] * (4 + words)
+    progress[GIVEN] = progress[COUNT]
+    progress[QUEUE] = 0
+    progress[RESERVE_QUEUE] = 0
+    progress[ROUND_END] = 0
+    progress[SPARE_ROUNDS_LEFT] = progress[SPARE_ROUNDS]
+    progress[STAGE] = COMPLETING
+
+
+@kernel
+def longest_queue(progress: Array) -> int:
+    """How many configurations a beam examines before it counts as stuck."""
+    return int(QUEUED_IF_STUCK * progress[WIDTH] + progress[RESERVE])
+
+
+@kernel
+def has_enough(progress: Array) -> bool:
+    """Whether the beam has examined all that its width allows for one completion."""
+    if progress[NEXT] == 0:
+        return bool(progress[QUEUE] >= longest_queue(progress))
+    return bool(progress[NEXT] >= CANDIDATES * progress[WIDTH] or progress[QUEUE] >= QUEUED * progress[WIDTH])
+
+
+@kernel
+def start_round(progress: Array) -> bool:
+    """Lets every configuration use one more operation of the reserve. Returns False if the beam does without."""
+    if progress[NEXT] > 0:
+        if progress[SPARE_ROUNDS_LEFT] == 0:
+            return False
+        progress[SPARE_ROUNDS_LEFT] -= 1
+    progress[ROUND_END] = progress[COUNT]
+    return True
+
+
+@kernel
+def find_survivors(
+    progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, log: Array, op: int
+) -> int:
+    """Extends configurations until the completing operation has taken effect, using the reserve as little as possible.
+
+    Returns HOLDS when it is done, or else the reason to pause.
+    """
+    room = configs.shape[1] // 2 - progress[SLOTS] - 4
+    while progress[QUEUE] < progress[COUNT] or (progress[RESERVE] > 0 and progress[RESERVE_QUEUE] < progress[COUNT]):
+        if progress[COUNT] > room or progress[NEXT] > room:
+            return FULL
+        if progress[STEPS] <= 0:
+            return PAUSED
+        progress[STEPS] -= 1
+        if progress[RESERVE_QUEUE] < progress[ROUND_END] and progress[COUNT] < longest_queue(progress):
+            row = progress[RESERVE_QUEUE]
+            status = resolve_from_reserve(progress, actions, work, configs, transitions, log, row, op)
+            if status != HOLDS:
+                return status
+            progress[RESERVE_QUEUE] += 1
+        elif has_enough(progress):
+            progress[DROPPED] = 1
+            break
+        elif progress[QUEUE] < progress[COUNT]:
+            status = resolve(progress, actions, work, configs, transitions, log, progress[QUEUE], op)
+            if status != HOLDS:
+                return status
+            progress[QUEUE] += 1
+        elif not start_round(progress):
+            progress[DROPPED] = 1
+            break
+    return HOLDS
 
 
 @kernel
@@ -476,39 +344,23 @@ def on_complete(
 ) -> int:
     """Processes a completion, so that the operation has taken effect in every configuration of the next set."""
     side, words = progress[SIDE], progress[WORDS]
-    room = configs.shape[1] // 2 - progress[SLOTS] - 4
-    if progress[STAGE] == 1:
+    if progress[STAGE] == BETWEEN_EVENTS:
         word, bit = actions[op, SLOT] // BITS, 1 << (actions[op, SLOT] % BITS)
         if release(progress, actions, configs, op, word, bit):
             free_slot(progress, actions, work, op)
             return HOLDS
-        forget(configs, side, progress[COUNT])
-        progress[COUNT] = rehash(configs, side, progress[COUNT], words)
-        if progress[COUNT] >= PRUNE_FROM:
-            progress[COUNT] = prune(configs, side, progress[COUNT], words)
-        progress[QUEUE] = 0
-        progress[GIVEN] = progress[COUNT]
-        progress[STAGE] = 2
-    while progress[QUEUE] < progress[COUNT]:
-        if progress[NEXT] >= SPARE * progress[MOST]:
-            progress[CUT] = 1
-            break
-        if progress[COUNT] > room or progress[NEXT] > room:
-            return FULL
-        if progress[STEPS] <= 0:
-            return PAUSED
-        progress[STEPS] -= 4 + 4 * progress[PENDING]
-        status = resolve(progress, actions, work, configs, transitions, log, progress[QUEUE], op)
-        if status != HOLDS:
-            return status
-        progress[QUEUE] += 1
+        start_completion(progress, configs)
+    status = find_survivors(progress, actions, work, configs, transitions, log, op)
+    if status != HOLDS:
+        return status
     progress[PEAK] = max(progress[PEAK], progress[COUNT])
-    progress[STAGE] = 1
+    progress[STAGE] = BETWEEN_EVENTS
     if progress[NEXT] == 0:
-        return VIOLATED
-    if progress[NEXT] > progress[MOST]:
-        progress[NEXT] = choose(configs, 1 - side, progress[NEXT], progress[MOST], words)
-        progress[CUT] = 1
+        return STUCK
+    if progress[NEXT] > progress[WIDTH]:
+        unanswered = work[mask_at(progress, UNANSWERED) : mask_at(progress, UNANSWERED) + words]
+        progress[NEXT] = choose(configs, 1 - side, progress[NEXT], progress[WIDTH], unanswered)
+        progress[DROPPED] = 1
     forget(configs, side, progress[COUNT])
     progress[SIDE] = 1 - side
     progress[COUNT] = progress[NEXT]
@@ -531,7 +383,7 @@ def advance(
     """Continues the sweep for progress[STEPS] steps, and returns why it stopped.
 
     HOLDS: every key is done.
-    VIOLATED: one key has no linearization. Its last set is still there. Call again for the remaining keys.
+    STUCK: no configuration of a key survived. Its last set is still there. Call again for the remaining keys.
     PAUSED: the steps are used up.
     FULL: the sets need larger arrays.
     MISSING: the transition for (STATE, ARGUMENT) is needed.
@@ -540,7 +392,7 @@ def advance(
     """
     while progress[KEY] < len(keys):
         key = progress[KEY]
-        if progress[STAGE] == 0:
+        if progress[STAGE] == NOT_BEGUN:
             begin(progress, keys, work, configs)
         while progress[EVENT] < keys[key, END_EVENT]:
             if progress[STEPS] <= 0:
@@ -549,12 +401,12 @@ def advance(
             op = event >> 1
             if event & 1:
                 status = on_complete(progress, actions, work, configs, transitions, log, op)
-                if status == VIOLATED:
-                    keys[key, VERDICT] = VIOLATED
+                if status == STUCK:
+                    keys[key, VERDICT] = STUCK
                     keys[key, FAILED_AT] = progress[EVENT]
                     progress[KEY] += 1
-                    progress[STAGE] = 0
-                    return VIOLATED
+                    progress[STAGE] = NOT_BEGUN
+                    return STUCK
                 if status != HOLDS:
                     return status
             else:
@@ -565,5 +417,5 @@ def advance(
         keys[key, VERDICT] = HOLDS
         keys[key, FINAL] = configs[progress[SIDE], 0, NODE]
         progress[KEY] += 1
-        progress[STAGE] = 0
+        progress[STAGE] = NOT_BEGUN
     return HOLDS

@@ -16,7 +16,8 @@ from tracekit.checks.consistency.history import history_of
 from tracekit.checks.consistency.linearizability import methods, readings, registers, responses_only, skewed
 from tracekit.checks.consistency.linearizability.check import find_unclear
 from tracekit.checks.consistency.linearizability.search import exhaustive
-from tracekit.checks.consistency.linearizability.search.sweep import STEPS_PER_CALL, previous
+from tracekit.checks.consistency.linearizability.search.timeline import previous
+from tracekit.checks.consistency.linearizability.search.transitions import STEPS_PER_CALL
 from tracekit.checks.consistency.subhistories import Subhistories, each_key, of_keys, select_entries, split_by_key
 from tracekit.execution import Budget, Execution
 from tracekit.history.models import ANY, COMPUTED

@@ -14,7 +14,7 @@ from tests.oracle.linearizability import Op, apply, linearizable, linearizable_o
 from tests.oracle.objects import OBJECTS
 from tests.selection import Search
 from tracekit.checks.consistency.linearizability.search.core import core_of
-from tracekit.checks.consistency.linearizability.search.sweep import MEMORY, Stuck, Sweep
+from tracekit.checks.consistency.linearizability.search.sweep import EXACT, MEMORY, Stuck, Sweep
 from tracekit.execution import Budget
 from tracekit.results import Verdict
 
@@ -116,7 +116,7 @@ def test_states_before_a_cut_are_all_that_are_possible_and_break(search: Search)
         subhistories = cells_of_ops(ops, "cas-register")
         of = [int(subhistories.history.client(o)[1:]) for o in range(len(subhistories.history.operations))]
         sweep = Sweep.of_one_key(subhistories, MEMORY)
-        for _, stuck in sweep.run(Budget(60), 1) if sweep else ():
+        for _, stuck in sweep.run(EXACT, Budget(60), 1):
             assert isinstance(stuck, Stuck)
             core = core_of(subhistories, stuck, Budget(60), 1, nearest=2)
             assert core is not None and core.minimal

@@ -20,7 +20,6 @@ from tests.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.base.pages import HEADINGS
 from tracekit.checks.consistency.linearizability.search import sweep
-from tracekit.execution import Budget
 from tracekit.registry import checks, formats
 from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
@@ -262,10 +261,10 @@ def test_an_interrupted_search_shows_what_it_found(monkeypatch: pytest.MonkeyPat
     ops = [Op(f, v if f == "write" else None, v if f == "read" else None, "ok", s, e) for f, v, s, e in calls]
     advance, keys = sweep.Sweep._advance, iter(range(2))
 
-    def interrupted(sweep: sweep.Sweep, budget: Budget, scale: int) -> tuple[int, str]:
+    def interrupted(sweep: sweep.Sweep, *arguments: Any) -> int:
         if next(keys):
             raise KeyboardInterrupt
-        return advance(sweep, budget, scale)
+        return advance(sweep, *arguments)
 
     monkeypatch.setattr(sweep.Sweep, "_advance", interrupted)
     monkeypatch.setattr("tracekit.checks.consistency.linearizability.search.exhaustive.core_of", lambda *_: None)

@@ -15,8 +15,9 @@ from tests.oracle.linearizability import Op, explains, linearizable
 from tests.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.checks.consistency.findings import Undecided
-from tracekit.checks.consistency.linearizability.search import exhaustive, narrow
-from tracekit.checks.consistency.linearizability.search.sweep import Sweep, open_at_once
+from tracekit.checks.consistency.linearizability.search import exhaustive, refinement
+from tracekit.checks.consistency.linearizability.search.sweep import Precision, Sweep
+from tracekit.checks.consistency.linearizability.search.timeline import open_at_once
 from tracekit.checks.consistency.subhistories import without_unobserved
 from tracekit.execution import Budget, Options
 from tracekit.inputs.reading import read_trace
@@ -136,11 +137,11 @@ def test_the_likely_configurations_first_changes_no_verdict(ops: list[Op], every
         return
     alone = Sweep(subhistories, int(open_at_once(subhistories).max()), logged=True)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(narrow, "BEAM_WIDTH", 1)
-        patch.setattr(narrow, "CHECKPOINT_EVERY", every)
-        found = narrow.follow(alone, Budget(60), 1)
+        patch.setattr(refinement, "NARROW", Precision(width=1, spare_rounds=0))
+        patch.setattr(refinement, "CHECKPOINT_EVERY", every)
+        found = refinement.decide_key(alone, [0], Budget(60), 1)
     assert (found is None) == linearizable(ops) and not isinstance(found, Undecided)
-    for _, order in alone.orders():
+    for _, order in alone.orders() if found is None else ():
         assert explains([ops[int(subhistories.history.event(i).partition(":")[0][1:])] for i in order.tolist()])
 
 

@@ -12,10 +12,11 @@ from tests.checks.consistency.linearizability.test_linearizable import judge
 from tests.oracle.linearizability import Op
 from tests.selection import Search
 from tracekit.checks.consistency.linearizability.search import exhaustive, sweep
+from tracekit.checks.consistency.linearizability.search.timeline import timeline
 from tracekit.checks.consistency.subhistories import Subhistories
 from tracekit.execution import Budget
 from tracekit.history.models import ANY, COMPUTED
-from tracekit.kernels import linearizability_search as layout
+from tracekit.kernels import linearizability_layout as layout
 from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
 
@@ -80,7 +81,7 @@ def test_what_was_got_through_has_that_linearization(model: str, search: Search)
         subhistories = cells_of_ops(ops, model)
         for left in exhaustive.decide(subhistories, Asked(rng.randint(1, 12))).undecided.values():
             seen += 1
-            events, a = sweep.timeline(subhistories)[: left.decided].tolist(), subhistories.actions
+            events, a = timeline(subhistories)[: left.decided].tolist(), subhistories.actions
             order = [a.operation.tolist().index(operation) for operation in left.order]
             assert {e >> 1 for e in events if e & 1} <= set(order) <= {e >> 1 for e in events}
             assert len(set(order)) == len(order)

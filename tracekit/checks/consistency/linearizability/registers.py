@@ -33,7 +33,7 @@ from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.findings import Broken, Findings, keeps_orders
 from tracekit.checks.consistency.history import BEFORE, READS_FROM, Tie
-from tracekit.checks.consistency.linearizability.search.sweep import previous
+from tracekit.checks.consistency.linearizability.search.timeline import previous
 from tracekit.checks.consistency.subhistories import Subhistories, each_key, select_entries, single_key
 from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, ANY

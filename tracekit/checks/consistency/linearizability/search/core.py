@@ -21,11 +21,14 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.immutable import immutable, immutable_value
-from tracekit.checks.consistency.linearizability.search.sweep import MEMORY, Stuck, from_states, states_at, timeline
+from tracekit.checks.consistency.linearizability.search.refinement import decide_key
+from tracekit.checks.consistency.linearizability.search.sweep import EXACT, MEMORY, Stuck, Sweep
+from tracekit.checks.consistency.linearizability.search.timeline import timeline
 from tracekit.checks.consistency.subhistories import Subhistories, select_entries, without_unobserved
 from tracekit.execution import Budget
 from tracekit.history.models import ANY, COMPUTED, States
 from tracekit.history.operations import BEGINNING, NEVER
+from tracekit.kernels.linearizability_layout import HOLDS, UNLIMITED
 
 NEAREST = 16
 """The number of events between the violation and the first cut that is tried."""
@@ -33,8 +36,15 @@ NEAREST = 16
 ATTEMPT_MEMORY = 2**26
 """The memory limit for the configurations of one attempt, in bytes."""
 
+SETUP_STEPS = 10_000
+"""The budget steps charged for setting up an attempt."""
+
+STATES_STEPS = 200_000
+"""The steps for finding exactly which states were possible at the cuts, besides `STATES_STEPS_PER_EVENT`."""
+STATES_STEPS_PER_EVENT = 50
+
 MAX_STATES = 100
-"""A cut with more possible states than this explains nothing, so an earlier one is used."""
+"""A cut with more computed states than this explains nothing, so an earlier one is used."""
 
 
 @immutable_value
@@ -75,9 +85,7 @@ def core_of(
     open_then = np.where(completed > place, NEVER, part.actions.end)
     part = replace(part, actions=replace(part.actions, end=open_then))
     cuts = sorted({max(0, place - nearest * 4**power) for power in range(14)})
-    for cut, states in sorted(states_at(part, cuts, budget, MEMORY, scale).items(), reverse=True):
-        if len(states) > MAX_STATES and cut:
-            continue
+    for cut, states in sorted(_states_at(part, cuts, budget, scale).items(), reverse=True):
         live = completed >= cut
         window = _Window(select_entries(part, live), np.flatnonzero(live), states, budget, scale)
         kept = (invoked >= cut)[live]
@@ -93,6 +101,28 @@ def core_of(
                 minimal,
             )
     return None
+
+
+def _states_at(subhistories: Subhistories, cuts: Sequence[int], budget: Budget, scale: int) -> dict[int, list[int]]:
+    """The states of one key that are possible before some events, whatever its open operations do.
+
+    Where it is too much work to find exactly those, a register is given all its values, which only makes a
+    core harder to find.
+
+    cuts: ascending indices into its `timeline`. Those that are out of reach or have too many states are left out.
+    """
+    sweep = Sweep.of_one_key(subhistories, MEMORY)
+    initial = int(subhistories.initial[subhistories.key[0]])
+    all_states = sweep.all_states([initial])
+    sweep.restore(sweep.beginning([initial]))
+    states: dict[int, list[int]] = {}
+    for cut in cuts:
+        steps = STATES_STEPS + STATES_STEPS_PER_EVENT * (cut - sweep.event) if all_states else UNLIMITED
+        if sweep.advance_to(cut, EXACT, budget, scale, steps) != HOLDS:
+            return dict.fromkeys(cuts, all_states) | states if all_states else states
+        if all_states or len(sweep.states()) <= MAX_STATES:
+            states[cut] = sweep.states()
+    return states
 
 
 def _until(subhistories: Subhistories, stuck: Stuck) -> tuple[Subhistories, Int64]:
@@ -117,7 +147,11 @@ class _Window:
         if self.budget.left < 0:
             return False
         attempt = without_unobserved(relax(self.subhistories, ~kept))
-        return from_states(attempt, self.states, self.budget, ATTEMPT_MEMORY, self.scale) is False
+        if not len(attempt.key):
+            return False
+        self.budget.take(SETUP_STEPS)
+        sweep = Sweep.of_one_key(attempt, ATTEMPT_MEMORY)
+        return isinstance(decide_key(sweep, self.states, self.budget, self.scale), Stuck)
 
 
 def relax(subhistories: Subhistories, chosen: Bool) -> Subhistories:

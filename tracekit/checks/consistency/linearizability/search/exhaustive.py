@@ -1,7 +1,8 @@
-"""The general method for any model: follows every order that may explain a key, until none is left.
+"""The general method for any model: searches for an order that explains each key.
 
-For a model of one value, the search is the dynamic programming over frontiers of Lee & Mathur, "Fixed Parameter
-Tractable Linearizability Monitoring", PLDI 2026. It visits O(n 2^k k) states if k operations are pending at once.
+A narrow beam settles most keys, and `refinement` takes those on which it gets stuck. For a model of one value, the
+exact search is the dynamic programming over frontiers of Lee & Mathur, "Fixed Parameter Tractable Linearizability
+Monitoring", PLDI 2026. It visits O(n 2^k k) states if k operations are pending at once.
 """
 
 from __future__ import annotations
@@ -17,15 +18,9 @@ from tracekit.base.threads import parallel_map
 from tracekit.checks.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
 from tracekit.checks.consistency.history import BEFORE, Tie, either
 from tracekit.checks.consistency.linearizability.search.core import core_of
-from tracekit.checks.consistency.linearizability.search.narrow import follow
-from tracekit.checks.consistency.linearizability.search.sweep import (
-    MEMORY,
-    Stuck,
-    Sweep,
-    open_at_once,
-    timeline,
-    words_of,
-)
+from tracekit.checks.consistency.linearizability.search.refinement import NARROW, decide_key
+from tracekit.checks.consistency.linearizability.search.sweep import MEMORY, Stuck, Sweep, words_of
+from tracekit.checks.consistency.linearizability.search.timeline import open_at_once, timeline
 from tracekit.checks.consistency.subhistories import Subhistories, of_keys, select_entries
 from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, ANY, COMPUTED
@@ -131,13 +126,13 @@ def _search(subhistories: Subhistories, budget: Budget, memory: int, scale: int,
     for chosen in (words == width for width in unique(words[words > 0])):
         part = of_keys(subhistories, chosen)
         sweep = Sweep(part, int(widths[chosen].max()), memory, logged, events if part is subhistories else None)
-        for key, outcome in sweep.run(budget, scale):
+        for key, outcome in sweep.run(NARROW, budget, scale):
             of_key = part
             if outcome is None:
-                of_key = of_keys(part, np.arange(len(subhistories)) == key)
-                own_sweep = Sweep(of_key, int(widths[key]), memory, logged)
-                outcome = follow(own_sweep, budget, scale)
-                if certified:
+                of_key = select_entries(part, part.key == key)
+                own_sweep = Sweep.of_one_key(of_key, memory, logged)
+                outcome = decide_key(own_sweep, [int(subhistories.initial[key])], budget, scale)
+                if certified and outcome is None:
                     orders.update(own_sweep.orders())
                 peak = max(peak, own_sweep.peak)
             if isinstance(outcome, Undecided):

@@ -1,0 +1,203 @@
+"""Decides one key by closing in on its set of possible configurations from both sides.
+
+A *beam* follows only a few configurations, so it is fast, and a linearization that it finds is real. Where it gets
+stuck, at an *obstacle*, either it has dropped the right configuration or there is none. It backs up and tries more.
+
+A *refutation* follows too many. It starts shortly before the obstacle, as if anything could have happened until then,
+and it may merge all configurations of a value into one that allows what any of them allows. If even that gets stuck,
+there is no linearization. This needs a list of all values, so a model that computes its states has only the exact sweep
+to refute it.
+
+The two take turns, and each turn may go further back and spend more. In the end the beam is wide enough to drop
+nothing, so only the budget leaves a key undecided.
+"""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_right
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, isin
+from tracekit.base.statements import Statement
+from tracekit.checks.consistency.findings import Undecided
+from tracekit.checks.consistency.linearizability.search.sweep import EXACT, MERGED, Checkpoint, Precision, Stuck, Sweep
+from tracekit.checks.consistency.subhistories import Subhistories
+from tracekit.execution import Budget
+from tracekit.history.models import ANY
+from tracekit.kernels.linearizability_layout import HOLDS, STUCK, UNLIMITED
+
+NARROW = Precision(width=4, spare_rounds=0)
+"""The beam that is tried first. It uses operations without a response only where it is stuck."""
+
+NEAREST, GROWTH = 16, 4
+"""How many events before the stuck operation's invocation the first turn starts, and the factor by which distances,
+widths and steps grow with each turn.
+"""
+
+FIRST_STEPS = 100_000
+"""The steps that each refutation of the first turn may take."""
+
+PATIENCE = 3
+"""After this turn, a violation further on is reported without deciding whether the obstacle is an earlier one."""
+
+CHECKPOINT_EVERY, MAX_CHECKPOINTS = 32, 256
+"""The events between checkpoints, and the number from which the older ones are thinned out."""
+
+
+def decide_key(sweep: Sweep, states: Sequence[int], budget: Budget, scale: int) -> Stuck | Undecided | None:
+    """Judges the only key of a sweep. Returns None if it has a linearization from one of the states."""
+    return _Refinement(sweep, states, budget, scale).decide()
+
+
+class _Refinement:
+    """The search of one key. The checkpoints are those of the beam, so each ends a prefix that has a linearization."""
+
+    def __init__(self, sweep: Sweep, states: Sequence[int], budget: Budget, scale: int) -> None:
+        self._sweep = sweep
+        self._budget = budget
+        self._scale = scale
+        self._end = len(sweep.events)
+        self._all_states = sweep.all_states(states)
+        self._checkpoints = [sweep.beginning(states)]
+
+    def decide(self) -> Stuck | Undecided | None:
+        """Follows the narrow beam from obstacle to obstacle."""
+        sweep = self._sweep
+        sweep.restore(self._checkpoints[0])
+        while sweep.event < self._end:
+            stop = min(sweep.event + CHECKPOINT_EVERY, self._end)
+            status = sweep.advance_to(stop, NARROW, self._budget, self._scale)
+            if sweep.limit is not None:
+                return sweep.give_up(sweep.limit)
+            if status == STUCK and not sweep.dropped:
+                return sweep.stuck(0)
+            if status == STUCK and (outcome := self._overcome(sweep.event)) is not None:
+                return outcome
+            self._save()
+        return None
+
+    def _overcome(self, obstacle: int) -> Stuck | Undecided | None:
+        """Gets past an event (None), proves that the key has no linearization, or reaches a limit."""
+        sweep = self._sweep
+        turn, limit, later = 0, None, None
+        while limit is None and self._budget.left >= 0:
+            status = self._widen(obstacle, turn)
+            if status == HOLDS:
+                return None
+            if status == STUCK and not sweep.dropped:
+                return sweep.stuck(0)
+            limit = sweep.limit
+            if stuck := self._refute(obstacle, turn):
+                return stuck
+            later = later or self._look_ahead(turn)
+            if later and turn >= PATIENCE:
+                break
+            turn += 1
+        return later or self._give_up_at(obstacle, limit or self._budget.spent)
+
+    def _give_up_at(self, obstacle: int, reason: Statement) -> Undecided:
+        """Reports the obstacle, and not the event at which the last attempt happened to be."""
+        self._sweep.restore(self._checkpoints[-1])
+        self._sweep.advance_to(obstacle, NARROW, Budget(math.inf), self._scale)
+        return self._sweep.give_up(reason)
+
+    def _widen(self, obstacle: int, turn: int) -> int:
+        """Tries beams of about equal cost: a wide one from close by, and narrower ones from further back."""
+        for distance, checkpoint in enumerate(self._before(obstacle, turn)):
+            level = turn - distance
+            width = min(NARROW.width * GROWTH ** (level + 1), UNLIMITED)
+            self._sweep.restore(checkpoint)
+            status = self._sweep.advance_to(obstacle + 1, Precision(width, 2**level), self._budget, self._scale)
+            if status == HOLDS:
+                self._checkpoints = [kept for kept in self._checkpoints if kept.event <= checkpoint.event]
+            if status != STUCK or not self._sweep.dropped:
+                return status
+        return STUCK
+
+    def _refute(self, obstacle: int, turn: int) -> Stuck | None:
+        """Where a sweep that misses no configuration gets stuck, if one does within this turn's steps.
+
+        Finer sweeps go first, because they can name the possible values more closely.
+        """
+        end = obstacle + 1
+        complete = next(checkpoint for checkpoint in reversed(self._checkpoints) if not checkpoint.dropped)
+        stuck = self._try_to_refute(complete, end, EXACT, turn)
+        if stuck or self._all_states is None:
+            return stuck
+        attempts = [(complete, MERGED)]
+        for checkpoint in self._before(obstacle, turn):
+            if checkpoint.dropped:
+                loose = self._sweep.loosen(checkpoint, self._all_states)
+                attempts += [(loose, EXACT), (loose, MERGED)]
+        for checkpoint, precision in attempts:
+            if stuck := self._try_to_refute(checkpoint, end, precision, turn):
+                return stuck
+        return self._refute_one_value(obstacle, turn, self._all_states)
+
+    def _refute_one_value(self, obstacle: int, turn: int, states: Sequence[int]) -> Stuck | None:
+        """Tells only the value that the obstacle expects from the others, so that many values cost no more than two."""
+        sweep = self._sweep
+        a = sweep.subhistories.actions
+        entry = sweep.events[obstacle] >> 1
+        expected = [int(value) for value in (a.equals[entry], a.or_equals[entry]) if value != ANY]
+        others = [state for state in states if state not in expected]
+        if not expected or not others:
+            return None
+        with sweep.acting_as(_blur(sweep.subhistories, expected, others[0])):
+            for checkpoint in self._before(obstacle, turn):
+                loose = sweep.loosen(checkpoint, [*expected, others[0]])
+                if stuck := self._try_to_refute(loose, obstacle + 1, MERGED, turn):
+                    return replace(stuck, values=tuple(others))
+        return None
+
+    def _look_ahead(self, turn: int) -> Stuck | None:
+        """A violation in the rest of the key, whatever happened until the last checkpoint."""
+        if self._all_states is None:
+            return None
+        loose = self._sweep.loosen(self._checkpoints[-1], self._all_states)
+        return self._try_to_refute(loose, self._end, MERGED, turn)
+
+    def _try_to_refute(self, checkpoint: Checkpoint, end: int, precision: Precision, turn: int) -> Stuck | None:
+        if self._budget.left < 0:
+            return None
+        self._sweep.restore(checkpoint)
+        status = self._sweep.advance_to(end, precision, self._budget, self._scale, FIRST_STEPS * GROWTH**turn)
+        return self._sweep.stuck(0) if status == STUCK else None
+
+    def _before(self, obstacle: int, turn: int) -> Iterator[Checkpoint]:
+        """Yields the checkpoints to which a turn goes back, nearest first. It ends with one that is complete."""
+        events = self._sweep.events
+        invocation = int(np.argmax(events == events[obstacle] - 1))
+        for distance in range(turn + 1):
+            event = invocation - NEAREST * GROWTH**distance
+            position = bisect_right(self._checkpoints, event, key=lambda checkpoint: checkpoint.event)
+            checkpoint = self._checkpoints[max(position - 1, 0)]
+            yield checkpoint
+            if not checkpoint.dropped:
+                return
+
+    def _save(self) -> None:
+        self._checkpoints.append(self._sweep.save())
+        if len(self._checkpoints) > MAX_CHECKPOINTS:
+            del self._checkpoints[1 : MAX_CHECKPOINTS // 2 : 2]
+
+
+def _blur(subhistories: Subhistories, kept: Sequence[int], other: int) -> Subhistories:
+    """Turns all values but the kept ones into `other`. Every linearization remains one."""
+
+    def rename(codes: Int64, new: int) -> Int64:
+        return np.where((codes >= 0) & ~isin(codes, kept), new, codes)
+
+    a = subhistories.actions
+    blurred = replace(
+        a,
+        equals=rename(a.equals, other),
+        or_equals=rename(a.or_equals, other),
+        differs=rename(a.differs, ANY),
+        effect=rename(a.effect, other),
+    )
+    return replace(subhistories, actions=blurred)
