@@ -21,6 +21,7 @@ from tests.strategies import EXAMPLES
 
 os.environ["COLUMNS"] = "100"  # texts are wrapped alike in any terminal, and with or without workers
 os.environ["OPENBLAS_NUM_THREADS"] = "1"  # they would spin in each of the hundreds of processes that tests start
+os.environ["TRACEKIT_CHECK_INDICES"] = "1"  # a compiled kernel raises IndexError instead of corrupting memory
 gc.set_threshold(50_000)  # thousands of collected tests are very many objects to search
 
 SEARCHING = EXAMPLES in os.environ

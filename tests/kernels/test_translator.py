@@ -5,12 +5,14 @@ import itertools
 import random
 import textwrap
 import tracemalloc
+from functools import partial
 
 import numpy as np
 import pytest
 
-from tracekit.kernels.compiled.machine_code import MachineCode, compile_kernel, signature
+from tracekit.kernels.compiled.machine_code import CHECK_ALL, MachineCode, cache_name, compile_kernel, signature
 from tracekit.kernels.compiled.values import Unsupported
+from tracekit.kernels.compiled.widening import interpret
 
 EDGES = [0, 1, -1, 2, -2, 3, -7, 63, 64, 65, 255, 2**31, -(2**31) - 1, 2**62, 2**63 - 1, -(2**63)]
 HEADER = """import numpy as np
@@ -77,17 +79,94 @@ def test_expressions_on_extreme_integers(define, expression):
     "out[0] = np.searchsorted(np.arange(3), a)",
 ])  # fmt: skip
 @pytest.mark.parametrize("layout", ["dense", "transposed", "reversed"])
-def test_statements_on_arrays(define, body, layout):
+def test_statements_on_arrays(define, body, layout, monkeypatch):
     def arrays():
         grid = np.arange(-8, 8, dtype=np.int32).reshape(4, 4)
         return {"dense": grid, "transposed": grid.T, "reversed": grid[::-1, ::-1]}[layout], np.zeros(4, np.int64)
 
+    def outcome(run, a, b):
+        arguments = arrays()
+        try:
+            result = run(*arguments, a, b)
+        except IndexError:
+            result = IndexError
+        return result, [array.tolist() for array in arguments]
+
     plain = define("grid, out, a, b", body, "None")
-    fast = compiled(plain, *arrays(), 0, 0)
-    for a, b in itertools.product(range(-4, 4), repeat=2):
-        expected, actual = arrays(), arrays()
-        assert fast(*actual, a, b) is plain(*expected, a, b) is None
-        assert [array.tolist() for array in actual] == [array.tolist() for array in expected], (a, b)
+    checked = compiled(plain, *arrays(), 0, 0)
+    monkeypatch.delenv(CHECK_ALL)
+    unchecked = compiled(plain, *arrays(), 0, 0)
+    for a, b in itertools.product(range(-5, 5), repeat=2):
+        expected = outcome(plain, a, b)
+        assert outcome(checked, a, b) == outcome(partial(interpret, plain), a, b) == expected, (a, b)
+        if min(a, b) >= -4 and max(a, b) < 4:
+            assert expected[0] is None and outcome(unchecked, a, b) == expected, (a, b)
+
+
+@pytest.mark.sweep(quick=4)
+@pytest.mark.parametrize("body", [
+    "return cells[a]", "cells[a] = 1\nreturn 0", "cells[a] += 1\nreturn 0", "return cells[1:3][a]", "return PAIR[a]",
+    "return cells[4:][a]", "return len(cells[a:]) + len(cells[:a])", "return TABLE[a, 0]", "return TABLE[0, a]",
+    "return len(TABLE[a])", "return WORD[a]", "return np.zeros(2, np.int64)[a]", "return bump(cells[a:], 0)",
+    "return cells[4]",
+])  # fmt: skip
+def test_an_index_is_out_of_range_exactly_if_python_says_so(define, body):
+    plain = define("cells, a", body)
+    fast = compiled(plain, np.zeros(4, np.int64), 0)
+    for a in [*range(-6, 6), *EDGES]:
+        expected, actual = np.arange(12), np.arange(12)
+        try:
+            result = plain(expected[4:8], a)
+        except IndexError:
+            with pytest.raises(IndexError, match=r"kernel\d+\.run"):
+                fast(actual[4:8], a)
+        else:
+            assert fast(actual[4:8], a) == result, a
+        assert actual.tolist() == expected.tolist()
+
+
+def test_kernels_that_take_bytes_always_check_indices(define, monkeypatch):
+    plain = define("cells, a", "return cells[a]")
+    numbers = np.arange(8)[:4]
+    checked_name = cache_name(plain, signature((numbers, 0)))
+    monkeypatch.delenv(CHECK_ALL)
+    with pytest.raises(IndexError):
+        compiled(plain, b"", 0)(b"text", 4)
+    assert compiled(plain, numbers, 0)(numbers, 4) == 4
+    assert cache_name(plain, signature((numbers, 0))) != checked_name
+
+
+NARROW_ITEMS = {
+    "argument": "x, y = cells[0], cells[1]",
+    "row": "x, y = grid[0][0], grid[:, 1][0]",
+    "loop": "x = y = 0\nfor item in cells[:2]:\n    x, y = y, item",
+    "new array": "new = np.zeros(2, cells.dtype)\nnew[0], new[1:] = cells[0] * 3, -cells[1]\nx, y = new[0], new[1]",
+    "filled copy": "x, y = np.full(1, cells[0] + 1, cells.dtype)[0], cells.copy()[1]",
+    "number": "x, y = first, first",
+    "conversion": "x, y = np.int32(cells[0]), np.uint8(cells[1])",
+    "constant": "x, y = TABLE[1, cells[0] & 1] * 10_000, cells[1]",
+}
+
+
+@pytest.mark.sweep(quick=8)
+@pytest.mark.parametrize("source", NARROW_ITEMS)
+@pytest.mark.parametrize("dtype", ["?", "i1", "u1", "i2", "u2", "i4", "u4"])
+def test_narrow_integers_are_widened_when_interpreted_too(define, dtype, source):
+    results = ["x + y", "x - y", "x * (y >> 1)", "x << (y & 31)", "1 << (y & 47)", "-x", "~x", "abs(x)", "x // (y | 1)"]
+    results += ["x + 2**40", "x & -256"]
+    body = NARROW_ITEMS[source] + "".join(f"\nout[{k}] = {result}" for k, result in enumerate(results))
+    plain = define("cells, grid, first, out", body + "\ncells[0] = x * 1000 - 1", "None")
+
+    def arguments(pair):
+        cells = np.array(pair).astype(dtype)
+        return cells, np.stack([cells, cells]), cells[0], np.zeros(len(results), np.int64)
+
+    fast = compiled(plain, *arguments((0, 0)))
+    for pair in itertools.product([0, 1, -1, 127, -128, 2**15 - 1, 2**15, 2**31 - 1, 2**31], repeat=2):
+        expected, actual = arguments(pair), arguments(pair)
+        fast(*expected)
+        interpret(plain, *actual)
+        assert [value.tolist() for value in actual] == [value.tolist() for value in expected], pair
 
 
 @pytest.mark.parametrize("dtype", ["?", "i1", "u1", "i2", "u2", "i4", "u4", "i8", "f8"])

@@ -1,4 +1,4 @@
-"""Creates, indexes and slices arrays as NumPy does, but without checking that an index is in range."""
+"""Creates, indexes and slices arrays as NumPy does."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.kernels.compiled.assembly import Assembly
+from tracekit.kernels.compiled.failures import Failure
 from tracekit.kernels.compiled.numbers import extreme, is_true, to_float, to_integer
 from tracekit.kernels.compiled.values import FLOAT, INTEGER, POINTER, ZERO, Array, Scalar, Unsupported, integer
 
@@ -51,10 +52,10 @@ def view(code: Assembly, array: Array, indices: Sequence[Index]) -> Array:
     data, shape, kept_strides = array.data, [], []
     for index, size, stride in zip(indices, array.shape, strides, strict=False):
         if isinstance(index, Scalar):
-            start = from_start(code, index, size)
+            start = locate(code, index, size)
         else:
-            start = ZERO if index[0] is None else _clamp(code, from_start(code, index[0], size), ZERO, size)
-            stop = size if index[1] is None else _clamp(code, from_start(code, index[1], size), start, size)
+            start = ZERO if index[0] is None else _clamp(code, _from_start(code, index[0], size), ZERO, size)
+            stop = size if index[1] is None else _clamp(code, _from_start(code, index[1], size), start, size)
             shape.append(code.apply("sub", stop, start))
             kept_strides.append(stride)
         data = code.compute(POINTER, f"getelementptr i8, {data}, {code.apply('mul nsw', start, stride)}")
@@ -64,7 +65,16 @@ def view(code: Assembly, array: Array, indices: Sequence[Index]) -> Array:
     return Array(array.dtype, dense, data, (*shape, *array.shape[rest:]), (*kept_strides, *strides[rest:]))
 
 
-def from_start(code: Assembly, index: Scalar, size: Scalar) -> Scalar:
+def locate(code: Assembly, index: Scalar, size: Scalar) -> Scalar:
+    """The position that an index names. If the code checks indices, it fails unless there is such a position."""
+    position = _from_start(code, index, size)
+    if code.checks_indices:
+        # As an unsigned number, a negative position is too large.
+        code.require(code.apply("icmp ult", position, size), Failure.OUT_OF_RANGE)
+    return position
+
+
+def _from_start(code: Assembly, index: Scalar, size: Scalar) -> Scalar:
     """A negative index counts from the end."""
     if index.literal is not None and index.literal >= 0:
         return index

@@ -6,14 +6,15 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import count
 
+from tracekit.kernels.compiled.failures import Failure
 from tracekit.kernels.compiled.values import (
-    INTEGER,
     ONE,
     POINTER,
     ZERO,
     Scalar,
     Unsupported,
     Value,
+    integer,
     map_scalars,
     scalars,
     type_of,
@@ -25,15 +26,18 @@ DECLARATIONS = f"""
 declare noalias ptr @{CALLOC}(i64, i64) nounwind
 declare void @{FREE}(ptr) nounwind
 declare {{i64, i1}} @llvm.umul.with.overflow.i64(i64, i64)
+!0 = !{{!"branch_weights", i32 1000000, i32 1}}
 """
-OUT_OF_MEMORY = Scalar(POINTER, "%out_of_memory")
-"""The first parameter of every function: the address of an integer that is set if an allocation fails."""
 
 
 class Assembly:
-    """The body of a function. Variables are on the stack; LLVM moves them into registers."""
+    """The body of a function. Variables are on the stack; LLVM moves them into registers.
 
-    def __init__(self) -> None:
+    A function returns a structure: its `Failure` or 0, and then the scalars of its result.
+    """
+
+    def __init__(self, checks_indices: bool) -> None:
+        self.checks_indices = checks_indices
         self._prologue: list[str] = []
         self._lines: list[str] = []
         self._numbers = count()
@@ -41,7 +45,8 @@ class Assembly:
         self.loops: list[tuple[str, str]] = []
         """For each enclosing loop, the labels for `continue` and for `break`."""
         self.may_fail = False
-        """Whether this function, or one that it calls, allocates memory."""
+        """Whether this function, or one that it calls, allocates memory or checks an index."""
+        self._failure = self.variable(ZERO)
 
     def register(self, type: str) -> Scalar:
         """A name that is not in use."""
@@ -115,6 +120,22 @@ class Assembly:
         """Returns from the function."""
         self.jump("exit")
 
+    def require(self, condition: Scalar, failure: Failure) -> None:
+        """Returns from the function with a failure unless the condition is true."""
+        self.may_fail = True
+        self._expect(condition, failure.name)
+
+    def pass_on(self, failure: Scalar) -> None:
+        """Returns from the function if one that it called has failed."""
+        self.may_fail = True
+        self.store(self._failure, failure)
+        self._expect(self.apply("icmp eq", failure, ZERO), "exit")
+
+    def _expect(self, condition: Scalar, label: str) -> None:
+        """Like `jump_unless`, but tells LLVM that the jump is rare."""
+        following = self.label()
+        self._lines += [f"br {condition}, label %{following}, label %{label}, !prof !0", f"{following}:"]
+
     @contextmanager
     def loop(self, again: str, done: str) -> Iterator[None]:
         """The body of a loop, which ends at the label `again`."""
@@ -148,23 +169,20 @@ class Assembly:
         (owner,) = scalars(self.variable(data))
         self.store(owner, data)
         self._allocations.append(owner)
-        failed = self.compute(INTEGER, f"zext {self.apply('icmp eq', data, Scalar(POINTER, 'null'))} to i64")
-        self.do(f"store {failed}, {OUT_OF_MEMORY}")
-        self.leave_if_failed()
+        self.require(self.apply("icmp ne", data, Scalar(POINTER, "null")), Failure.OUT_OF_MEMORY)
         return data
 
-    def leave_if_failed(self) -> None:
-        """Returns from the function if an allocation has failed."""
-        self.may_fail = True
-        self.jump_unless(self.apply("icmp eq", self.compute(INTEGER, f"load i64, {OUT_OF_MEMORY}"), ZERO), "exit")
-
     def finish(self, name: str, parameters: Value, result: Value) -> str:
-        """The whole function. It returns the scalars of the variable `result` as a structure."""
+        """The whole function. Its result is the value of the variable `result`."""
+        for failure in Failure:
+            self.leave()
+            self.enter(failure.name)
+            self.store(self._failure, integer(failure))
         self.enter("exit")
         for owner in self._allocations:
             self.do(f"call void @{FREE}({self._load(owner)})")
         returned = Scalar(structure(result), "zeroinitializer")
-        for position, scalar in enumerate(scalars(self.load(result))):
+        for position, scalar in enumerate(scalars(self.load((self._failure, result)))):
             returned = self.compute(returned.type, f"insertvalue {returned}, {scalar}, {position}")
         header = f"define internal {returned.type} @{name}({parameter_list(parameters)}) nounwind {{"
         return "\n".join([header, *self._prologue, *self._lines, f"ret {returned}", "}"])
@@ -172,9 +190,9 @@ class Assembly:
 
 def structure(value: Value) -> str:
     """The type in which a function returns the value."""
-    return "{" + ", ".join(scalar.type for scalar in scalars(value)) + "}"
+    return "{" + ", ".join(scalar.type for scalar in scalars((ZERO, value))) + "}"
 
 
 def parameter_list(values: Value) -> str:
     """The parameters of a function, or the arguments of a call."""
-    return ", ".join(map(str, [OUT_OF_MEMORY, *scalars(values)]))
+    return ", ".join(map(str, scalars(values)))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ctypes
 import hashlib
 import operator
+import os
 import weakref
 from collections.abc import Iterable
 from functools import cache
@@ -15,9 +16,11 @@ import llvmlite
 import llvmlite.binding as llvm
 import numpy as np
 
+from tracekit.kernels.compiled.failures import Failure
 from tracekit.kernels.compiled.symbols import undefined_symbols
 
 ENTRY = "tracekit_kernel"
+CHECK_ALL = "TRACEKIT_CHECK_INDICES"
 BYTES = (bytes, bytearray, memoryview)
 
 Types = tuple[tuple[np.dtype[Any], int, bool] | None, ...]
@@ -38,6 +41,16 @@ def _as_array(argument: Any) -> Any:
     return np.asarray(memoryview(argument)) if isinstance(argument, BYTES) else argument
 
 
+def checks_indices(types: Types) -> bool:
+    """Whether a kernel with such arguments checks every index, as the interpreter does.
+
+    One that takes bytes always does, because it parses what others wrote. The checks would slow the rest down and delay
+    the first run, so they need the environment variable `CHECK_ALL`, which the tests set.
+    """
+    takes_bytes = any(array and array[0] == np.uint8 for array in types)
+    return takes_bytes or bool(os.environ.get(CHECK_ALL))
+
+
 def compile_kernel(function: FunctionType, types: Types) -> bytes:
     """An object file for this processor."""
     from tracekit.kernels.compiled.translator import translate
@@ -50,7 +63,8 @@ def compile_kernel(function: FunctionType, types: Types) -> bytes:
     )
     machine = _target()
     header = f'target triple = "{machine.triple}"\ntarget datalayout = "{machine.target_data}"\n'
-    module = llvm.parse_assembly(header + translate(function, arguments, len(_result_types(function)), ENTRY))
+    body = translate(function, arguments, len(_result_types(function)), ENTRY, checks_indices(types))
+    module = llvm.parse_assembly(header + body)
     module.verify()
     # Higher settings take twice as long to compile, and the kernels run no faster.
     options = llvm.create_pipeline_tuning_options(speed_level=1)
@@ -68,7 +82,7 @@ def _result_types(function: FunctionType) -> tuple[type, ...]:
 
 
 class MachineCode:
-    """A compiled kernel for one signature. A call releases the GIL, and can raise MemoryError.
+    """A compiled kernel for one signature. A call releases the GIL, and can raise MemoryError or IndexError.
 
     Where LLVM would end the process while it loads the code, this raises an error first.
     """
@@ -86,13 +100,17 @@ class MachineCode:
         if not (address := self._engine.get_function_address(ENTRY)):
             raise LookupError("the object file contains no kernel")
         self._entry = ctypes.CFUNCTYPE(ctypes.c_int64)(address)
+        self._name = f"{function.__module__}.{function.__name__}"
         self._result_types = _result_types(function)
         self._last: tuple[list[weakref.ref[Any]], Any] = [], None
 
     def __call__(self, *arguments: Any) -> Any:
         outputs = (ctypes.c_int64 * len(self._result_types))()
-        if self._entry(self._inputs(arguments), outputs):
+        failure = self._entry(self._inputs(arguments), outputs)
+        if failure == Failure.OUT_OF_MEMORY:
             raise MemoryError
+        if failure == Failure.OUT_OF_RANGE:
+            raise IndexError(f"an index is out of range in the kernel {self._name}")
         results = tuple(map(operator.call, self._result_types, outputs))
         return results if len(results) > 1 else next(iter(results), None)
 
@@ -116,9 +134,9 @@ class MachineCode:
 
 
 def cache_name(function: FunctionType, types: Types) -> str:
-    """A file name that covers everything but the sources: the types, the processor and LLVM's version."""
+    """A file name that covers everything but the sources: the types, the checks, the processor and LLVM's version."""
     versions = llvmlite.__version__, llvm.llvm_version_info
-    key = hashlib.sha256(repr((function.__module__, types, processor(), versions)).encode())
+    key = hashlib.sha256(repr((function.__module__, types, checks_indices(types), processor(), versions)).encode())
     return f"{function.__name__}-{key.hexdigest()[:24]}.kernel"
 
 

@@ -8,13 +8,14 @@ import inspect
 import linecache
 from dataclasses import dataclass
 from functools import cache
+from itertools import count
 from types import FunctionType
 from typing import Any
 
 import numpy as np
 
 from tracekit.kernels.compiled import arrays, library, numbers
-from tracekit.kernels.compiled.assembly import DECLARATIONS, OUT_OF_MEMORY, Assembly, parameter_list, structure
+from tracekit.kernels.compiled.assembly import DECLARATIONS, Assembly, parameter_list, structure
 from tracekit.kernels.compiled.values import (
     INTEGER,
     ONE,
@@ -34,12 +35,14 @@ from tracekit.kernels.compiled.values import (
 )
 
 
-def translate(function: FunctionType, arguments: tuple[Value, ...], results: int, entry: str) -> str:
-    """A module with the function ``i64 entry(ptr inputs, ptr outputs)``, which returns 1 if memory ran out.
+def translate(
+    function: FunctionType, arguments: tuple[Value, ...], results: int, entry: str, checks_indices: bool
+) -> str:
+    """A module with the function ``i64 entry(ptr inputs, ptr outputs)``, which returns its `Failure` or 0.
 
     Inputs and outputs are arrays of 64-bit words, one for each scalar of the arguments and of the result.
     """
-    module, code = _Module(), Assembly()
+    module, code = _Module(checks_indices), Assembly(checks_indices)
     inputs, outputs = code.register(POINTER), code.register(POINTER)
 
     def word(words: Scalar, position: int) -> Scalar:
@@ -55,11 +58,9 @@ def translate(function: FunctionType, arguments: tuple[Value, ...], results: int
         code.do(f"store {scalar}, {word(outputs, position)}")
     wrapper = f"""
 define i64 @{entry}(ptr %inputs, ptr %outputs) nounwind {{
-{OUT_OF_MEMORY.name} = alloca i64
-store i64 0, {OUT_OF_MEMORY}
-call {{}} @unpack({OUT_OF_MEMORY}, ptr %inputs, ptr %outputs)
-%failed = load i64, {OUT_OF_MEMORY}
-ret i64 %failed
+%returned = call {{i64}} @unpack(ptr %inputs, ptr %outputs)
+%failure = extractvalue {{i64}} %returned, 0
+ret i64 %failure
 }}"""
     return "\n".join([DECLARATIONS, *module.definitions, code.finish("unpack", (inputs, outputs), ()), wrapper])
 
@@ -74,7 +75,8 @@ class _Callee:
 class _Module:
     """The translated functions, one for each kernel and combination of argument types, and their constant tables."""
 
-    def __init__(self) -> None:
+    def __init__(self, checks_indices: bool) -> None:
+        self.checks_indices = checks_indices
         self.definitions: list[str] = []
         self._callees: dict[tuple[FunctionType, Value], _Callee | None] = {}
 
@@ -90,8 +92,8 @@ class _Module:
         returns = structure(callee.result)
         returned = code.compute(returns, f"call {returns} @{callee.name}({parameter_list(arguments)})")
         if callee.may_fail:
-            code.leave_if_failed()
-        positions = iter(range(len(list(scalars(callee.result)))))
+            code.pass_on(code.compute(INTEGER, f"extractvalue {returned}, 0"))
+        positions = count(1)
         return map_scalars(lambda s: code.compute(s.type, f"extractvalue {returned}, {next(positions)}"), callee.result)
 
     def constant(self, value: object) -> Value:
@@ -123,7 +125,7 @@ class _Function:
     """Translates one kernel. A variable has the type of the first value that the source assigns to it."""
 
     def __init__(self, module: _Module, function: FunctionType) -> None:
-        self._module, self._function, self._code = module, function, Assembly()
+        self._module, self._function, self._code = module, function, Assembly(module.checks_indices)
         self._variables: dict[str, Value] = {}
 
     def translate(self, name: str, arguments: tuple[Value, ...]) -> _Callee:
@@ -324,7 +326,7 @@ class _Function:
             return arrays.read(code, arrays.view(code, as_array(sequence), [position]))
         if position.literal is not None:
             return sequence[position.literal]
-        position, chosen = arrays.from_start(code, position, integer(len(sequence))), as_integer(sequence[0])
+        position, chosen = arrays.locate(code, position, integer(len(sequence))), as_integer(sequence[0])
         for number, member in enumerate(sequence[1:], 1):
             chosen = code.select(code.apply("icmp eq", position, integer(number)), as_integer(member), chosen)
         return chosen
