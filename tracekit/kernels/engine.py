@@ -16,6 +16,7 @@ from types import FunctionType, ModuleType
 from typing import Any, TypeVar
 
 from tracekit.base.threads import require_memory
+from tracekit.kernels.compiled.widening import interpret
 
 COMPILE_FROM = 50_000
 """The work (events, or search steps) from which it pays to compile a kernel, or to load the first compiled one."""
@@ -70,12 +71,12 @@ class Kernels:
         if not isinstance(member, FunctionType):
             return member
         pays = self._work * (LATER_LOAD_SPEEDUP if _loaded and member not in _cache_misses else 1) >= COMPILE_FROM
-        return partial(self._call, member) if pays else member
+        return partial(self._call if pays else interpret, member)
 
     def _call(self, function: FunctionType, *arguments: Any) -> Any:
         with _loading:
             chosen = self._choose(function, arguments) if _has_machine_code() else function
-        return chosen(*arguments)
+        return interpret(function, *arguments) if chosen is function else chosen(*arguments)
 
     def _choose(self, function: FunctionType, arguments: tuple[Any, ...]) -> Callable[..., Any]:
         from tracekit.kernels.compiled.machine_code import signature
