@@ -181,7 +181,7 @@ def test_a_small_analysis_needs_none_of_the_heavy_packages(tmp_path: Path) -> No
 def test_the_command_line_does_without_pandas() -> None:
     sample = str(ROOT / "sample_traces/raft-figure8.parquet")
     run = "from tracekit.cli.main import main\ntry: main(['analyze', {!r}])\nexcept SystemExit: 0\nprint()"
-    assert not loaded_by(run.format(sample)) & {"pandas", "llvmlite", "duckdb", "jinja2"}
+    assert not loaded_by(run.format(sample)) & {"pandas", "llvmlite.binding", "duckdb", "jinja2"}
     assert "pandas" in loaded_by(f"import tracekit; tracekit.read_trace({sample!r}).to_pandas()")
 
 
@@ -190,4 +190,4 @@ def test_a_small_analysis_imports_only_what_the_run_is_about() -> None:
         "from tracekit.cli.main import main\ntry: main(['analyze', 'raft-figure8'])\nexcept SystemExit: 0"
     )
     assert "tracekit.checks.raft" in loaded
-    assert not loaded & {"tracekit.checks.paxos", "tracekit.order.predicates", "llvmlite", "pyarrow.compute"}
+    assert not loaded & {"tracekit.checks.paxos", "tracekit.order.predicates", "llvmlite.binding", "pyarrow.compute"}

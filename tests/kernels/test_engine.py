@@ -18,8 +18,9 @@ import pytest
 
 from tests.platforms import needs_unix
 from tracekit.kernels import engine, order
-from tracekit.kernels.compiled import cache, machine_code, self_test
-from tracekit.kernels.compiled.symbols import undefined_symbols
+from tracekit.kernels.compiled import cache, compiler, linker, machine_code, self_test
+from tracekit.kernels.compiled.signatures import signature
+from tracekit.kernels.compiled.symbols import ENTRY, undefined_symbols
 
 MUCH = engine.COMPILE_FROM
 VALUES, ALL = np.array([5, -7, 2**62, 1]), np.zeros(0, np.bool_)
@@ -27,7 +28,7 @@ VALUES, ALL = np.array([5, -7, 2**62, 1]), np.zeros(0, np.bool_)
 
 @pytest.fixture(autouse=True)
 def nothing_compiled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    monkeypatch.setattr(self_test, "TESTED_PLATFORMS", {machine_code.processor()[0]})
+    monkeypatch.setattr(self_test, "TESTED_PLATFORMS", {compiler.processor()[0]})
     monkeypatch.setattr(self_test, "TESTED_VERSIONS", ("",))
     monkeypatch.setenv("TRACEKIT_CACHE", str(tmp_path))
     monkeypatch.setattr(engine, "_loaded", {})
@@ -37,7 +38,17 @@ def nothing_compiled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
     cache.say_once.cache_clear()
     yield
     cache.say_once.cache_clear()
-    engine._has_machine_code.cache_clear()
+    engine._has_llvm.cache_clear()
+
+
+@pytest.fixture
+def without_linker(monkeypatch):
+    """As on the platforms where LLVM loads the code."""
+    monkeypatch.setattr(linker, "is_supported", lambda: False)
+
+
+with_llvm = pytest.mark.usefixtures("without_linker")
+needs_linker = pytest.mark.skipif(not linker.is_supported(), reason="LLVM loads the code on this platform")
 
 
 def runs_compiled(work: int) -> bool:
@@ -47,6 +58,7 @@ def runs_compiled(work: int) -> bool:
     return any(isinstance(kernel, machine_code.MachineCode) for kernel in engine._loaded.values())
 
 
+@with_llvm
 def test_kernels_are_compiled_where_that_pays() -> None:
     assert [runs_compiled(work) for work in (MUCH - 1, MUCH, MUCH - 1)] == [False, True, False]
 
@@ -57,8 +69,9 @@ def test_many_smaller_tasks_add_up_but_tiny_ones_do_not() -> None:
     assert compiled[-1] and not any(compiled[:-1])
 
 
+@with_llvm
 def test_after_the_first_kernel_little_work_is_compiled_too_but_never_waits() -> None:
-    little, out = engine.kernels("order", engine.COMPILE_FROM // engine.LATER_LOAD_SPEEDUP), np.empty(4, np.int64)
+    little, out = engine.kernels("order", engine.LOAD_FROM), np.empty(4, np.int64)
     assert runs_compiled(MUCH)
     little.dense(VALUES, ALL, 1, out)
     assert len(engine._loaded) == 1
@@ -82,6 +95,38 @@ def test_a_later_run_loads_what_the_first_has_compiled() -> None:
     assert runs == ["0 1 3 True", "0 1 3 False"]
 
 
+@needs_linker
+def test_a_later_run_does_not_start_llvm_and_so_loads_for_little_work():
+    script = LATER.replace("tracekit.kernels.compiled.translator", "llvmlite.binding")
+    runs = [subprocess.check_output([sys.executable, "-c", script], text=True).strip() for _ in range(2)]
+    assert runs == ["0 1 3 True", "0 1 3 False"]
+    works = (engine.LOAD_FROM, MUCH, engine.LOAD_FROM, engine.LOAD_FROM - 1)
+    assert [runs_compiled(work) for work in works] == [False, True, True, False]
+
+
+@needs_linker
+def test_the_linker_resolves_constants_and_calls_and_leaves_no_writable_code(monkeypatch):
+    monkeypatch.delattr(compiler, "load")
+    assert self_test.passes()
+    image = linker.link(compiler.compile_kernel(order.extent, signature((VALUES, ALL))))
+    spans = [line.split()[:2] for line in Path("/proc/self/maps").read_text().splitlines()]
+    modes = [mode for span, mode in spans if image.address in range(*(int(end, 16) for end in span.split("-")))]
+    assert modes == ["r-xp"]
+
+
+@needs_linker
+def test_llvm_loads_what_the_linker_cannot(monkeypatch):
+    monkeypatch.setattr(linker, "R_X86_64_64", -1)
+    assert self_test.passes()
+
+
+@needs_linker
+def test_the_linker_runs_no_code_for_another_processor(tmp_path, monkeypatch):
+    assert runs_compiled(MUCH)
+    monkeypatch.setattr(linker, "processor", lambda: ("another",))
+    assert not runs_compiled(MUCH - 1)
+
+
 @pytest.mark.parametrize("kept", [0, 40, -1])
 def test_a_damaged_file_is_made_again(tmp_path: Path, kept: int) -> None:
     assert runs_compiled(MUCH)
@@ -91,10 +136,11 @@ def test_a_damaged_file_is_made_again(tmp_path: Path, kept: int) -> None:
     assert runs_compiled(MUCH) and file.read_bytes() == whole
 
 
+@with_llvm
 def test_code_for_another_processor_is_not_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert runs_compiled(MUCH)
-    triple = machine_code.processor()[0]
-    monkeypatch.setattr(machine_code, "processor", lambda: (triple, "generic", ""))
+    triple = compiler.processor()[0]
+    monkeypatch.setattr(compiler, "processor", lambda: (triple, "generic", ""))
     assert runs_compiled(MUCH) and len(list(tmp_path.rglob("*.kernel"))) == 2
 
 
@@ -112,7 +158,7 @@ def test_a_file_under_another_kernels_name_is_not_run(tmp_path: Path) -> None:
     assert runs_compiled(MUCH)
 
 
-def object_file(body: str, triple: str | None = None, entry: str = machine_code.ENTRY) -> bytes:
+def object_file(body: str, triple: str | None = None, entry: str = ENTRY) -> bytes:
     llvm.initialize_native_target()
     llvm.initialize_native_asmprinter()
     target = llvm.Target.from_triple(triple or llvm.get_process_triple())
@@ -136,15 +182,16 @@ def test_code_that_cannot_be_loaded_is_compiled_again_or_interpreted(
 ) -> None:
     flawed = {"missing symbol": object_file("call void @absent()"), "no kernel": object_file("", entry="other")}
     code = flawed.get(flaw, b"text")
-    cache.write(machine_code.cache_name(order.extent, machine_code.signature((VALUES, ALL))), code)
+    cache.write(machine_code.cache_name(order.extent, signature((VALUES, ALL))), code)
     with monkeypatch.context() as patch:
-        patch.setattr(machine_code, "compile_kernel", lambda *_: code)
+        patch.setattr(compiler, "compile_kernel", lambda *_: code)
         assert not runs_compiled(MUCH) and not runs_compiled(MUCH)
     assert runs_compiled(MUCH)
     assert caplog.text.count("cannot use machine code") == 1
 
 
 @pytest.mark.parametrize("step", ["parse_assembly", "check_jit_execution"])
+@with_llvm
 def test_if_llvm_fails_kernels_are_interpreted(
     step: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -157,12 +204,13 @@ def test_if_llvm_fails_kernels_are_interpreted(
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("tested", ["TESTED_PLATFORMS", "TESTED_VERSIONS"])
+@with_llvm
 def test_elsewhere_a_child_process_tries_machine_code_first(
     tested: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     def runs_compiled_if_children(fail: bool) -> bool:
         (tmp_path / "sitecustomize.py").write_text("import os; os._exit(134)" if fail else "")
-        engine._has_machine_code.cache_clear()
+        engine._has_llvm.cache_clear()
         return runs_compiled(MUCH)
 
     monkeypatch.setattr(self_test, tested, ())

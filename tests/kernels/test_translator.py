@@ -10,7 +10,9 @@ from functools import partial
 import numpy as np
 import pytest
 
-from tracekit.kernels.compiled.machine_code import CHECK_ALL, MachineCode, cache_name, compile_kernel, signature
+from tracekit.kernels.compiled.compiler import compile_kernel
+from tracekit.kernels.compiled.machine_code import MachineCode, cache_name
+from tracekit.kernels.compiled.signatures import CHECK_ALL, signature
 from tracekit.kernels.compiled.values import Unsupported
 from tracekit.kernels.compiled.widening import interpret
 

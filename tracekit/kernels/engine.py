@@ -19,9 +19,9 @@ from tracekit.base.threads import require_memory
 from tracekit.kernels.compiled.widening import interpret
 
 COMPILE_FROM = 50_000
-"""The work (events, or search steps) from which it pays to compile a kernel, or to load the first compiled one."""
-LATER_LOAD_SPEEDUP = 100
-"""Each later kernel loads this many times faster."""
+"""The work (events, or search steps) from which it pays to compile a kernel, or to start LLVM to load one."""
+LOAD_FROM = 500
+"""The work from which it pays to load a compiled kernel, if LLVM is not needed or has started."""
 MANY_TASKS = 10
 """Smaller tasks, such as one for each key, are compiled once they add up to this many times `COMPILE_FROM`."""
 
@@ -54,7 +54,7 @@ def kernels(name: str, work: int) -> Kernels:
     name: a module in ``tracekit/kernels``.
     work: events times passes, or expected search steps, for the whole task rather than one call.
     """
-    if work < COMPILE_FROM <= work * LATER_LOAD_SPEEDUP:
+    if LOAD_FROM <= work < COMPILE_FROM:
         _interpreted[name] += work
         work = COMPILE_FROM if _interpreted[name] >= MANY_TASKS * COMPILE_FROM else work
     return Kernels(importlib.import_module(f"tracekit.kernels.{name}"), work)
@@ -70,22 +70,30 @@ class Kernels:
         member = getattr(self._file, name)
         if not isinstance(member, FunctionType):
             return member
-        pays = self._work * (LATER_LOAD_SPEEDUP if _loaded and member not in _cache_misses else 1) >= COMPILE_FROM
-        return partial(self._call if pays else interpret, member)
+        return partial(self._call if self._pays(member) else interpret, member)
+
+    def _pays(self, function: FunctionType) -> bool:
+        if self._work >= COMPILE_FROM:
+            return True
+        if self._work < LOAD_FROM or function in _cache_misses:
+            return False
+        return bool(_loaded) or _loads_without_llvm()
 
     def _call(self, function: FunctionType, *arguments: Any) -> Any:
         with _loading:
-            chosen = self._choose(function, arguments) if _has_machine_code() else function
+            chosen = self._choose(function, arguments) if _loads_without_llvm() or _has_llvm() else function
         return interpret(function, *arguments) if chosen is function else chosen(*arguments)
 
     def _choose(self, function: FunctionType, arguments: tuple[Any, ...]) -> Callable[..., Any]:
-        from tracekit.kernels.compiled.machine_code import signature
+        from tracekit.kernels.compiled.signatures import signature
 
         types = signature(arguments)
         if (function, types) not in _loaded:
             try:
                 compiled = _load(function, types, may_compile=self._work >= COMPILE_FROM)
             except Exception as error:
+                if self._work < COMPILE_FROM:  # The interpreter is fast enough, so there is nothing to report.
+                    return function
                 _report_failure(error)
                 compiled = function
             if compiled is None:
@@ -99,7 +107,7 @@ class Kernels:
 def _load(function: FunctionType, types: Any, may_compile: bool) -> Callable[..., Any] | None:
     """The machine code from the cache, or else from the compiler."""
     from tracekit.kernels.compiled import cache
-    from tracekit.kernels.compiled.machine_code import MachineCode, cache_name, compile_kernel
+    from tracekit.kernels.compiled.machine_code import MachineCode, cache_name
 
     name = cache_name(function, types)
     if code := cache.read(name):
@@ -107,6 +115,10 @@ def _load(function: FunctionType, types: Any, may_compile: bool) -> Callable[...
             return MachineCode(function, code)
     if not may_compile:
         return None
+    if not _has_llvm():
+        return function
+    from tracekit.kernels.compiled.compiler import compile_kernel
+
     require_memory(LLVM_BYTES)
     code = compile_kernel(function, types)
     compiled = MachineCode(function, code)
@@ -114,8 +126,14 @@ def _load(function: FunctionType, types: Any, may_compile: bool) -> Callable[...
     return compiled
 
 
+def _loads_without_llvm() -> bool:
+    from tracekit.kernels.compiled import linker
+
+    return linker.is_supported()
+
+
 @cache
-def _has_machine_code() -> bool:
+def _has_llvm() -> bool:
     """Loads LLVM, and returns whether it works here."""
     require_memory(LLVM_BYTES)
     try:

@@ -7,7 +7,6 @@ version. A file that is damaged or cannot be loaded is compiled again.
 from __future__ import annotations
 
 import hashlib
-import logging
 import os
 import stat
 from contextlib import suppress
@@ -20,6 +19,8 @@ from tracekit.base.installation import digest_sources
 @cache
 def say_once(message: str) -> None:
     """Writes a note to standard error, or wherever the program sends its log."""
+    import logging
+
     logging.getLogger("tracekit.kernels").warning("note: %s", message)
 
 
@@ -40,7 +41,13 @@ def read(name: str) -> bytes | None:
 
 def write(name: str, data: bytes) -> None:
     """Writes data with a checksum. No lock is needed, because a damaged file is simply rebuilt."""
-    if home := folder():
+    home, shared = _private_folder(_base())
+    if shared:
+        say_once(
+            f"another user can write to {shared}, so compiled kernels are not cached there. "
+            "Set TRACEKIT_CACHE to a folder that only you can write to."
+        )
+    if home:
         with suppress(OSError):
             (home / name).unlink(missing_ok=True)  # It would keep its owner and mode.
             with open(home / name, "xb", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
@@ -54,24 +61,25 @@ def _checksum(name: str, data: bytes) -> bytes:
 
 def folder() -> Path | None:
     """The folder for this version of the kernels, created if needed; None if there is no private one."""
-    return _private_folder(os.environ.get("TRACEKIT_CACHE") or os.environ.get("XDG_CACHE_HOME") or "~/.cache")
+    return _private_folder(_base())[0]
+
+
+def _base() -> str:
+    return os.environ.get("TRACEKIT_CACHE") or os.environ.get("XDG_CACHE_HOME") or "~/.cache"
 
 
 @cache
-def _private_folder(base: str) -> Path | None:
+def _private_folder(base: str) -> tuple[Path | None, Path | None]:
+    """The folder, or else the one on the way to it that others can write to."""
     digest = digest_sources(Path(__file__).parents[1])
     with suppress(OSError, RuntimeError):  # The user may have no home folder.
         own = Path(base).expanduser().absolute() / "tracekit" / f"kernels-{digest}"
         for path in (own.parents[1], own.parent, own):
             path.mkdir(parents=True, exist_ok=True, mode=0o700)
             if _is_shared(path.stat(), may_be_sticky=path != own):
-                say_once(
-                    f"another user can write to {path}, so compiled kernels are not cached there. "
-                    "Set TRACEKIT_CACHE to a folder that only you can write to."
-                )
-                return None
-        return own
-    return None
+                return None, path
+        return own, None
+    return None, None
 
 
 def _is_shared(status: os.stat_result, may_be_sticky: bool = False) -> bool:

@@ -13,7 +13,8 @@ from typing import Any, cast
 import llvmlite
 import numpy as np
 
-from tracekit.kernels.compiled import cache, machine_code
+from tracekit.kernels.compiled import cache, compiler, machine_code
+from tracekit.kernels.compiled.signatures import signature
 
 TESTED_PLATFORMS = {"x86_64-unknown-linux-gnu"}
 TESTED_VERSIONS = ("0.45.", "0.50.")
@@ -23,7 +24,7 @@ TABLE = np.array([3, -4, 5, 1 << 40])
 
 def require_working() -> None:
     """Raises an error unless machine code is known to work here. A test that has passed is remembered in the cache."""
-    if machine_code.processor()[0] in TESTED_PLATFORMS and llvmlite.__version__.startswith(TESTED_VERSIONS):
+    if compiler.processor()[0] in TESTED_PLATFORMS and llvmlite.__version__.startswith(TESTED_VERSIONS):
         return
     name = machine_code.cache_name(cast(FunctionType, probe), ())
     if cache.read(name) is None:
@@ -55,7 +56,7 @@ def passes() -> bool:
     """Whether the compiled probe gives the interpreter's results."""
     inputs = np.arange(-500, 531) * 1_000_003, np.arange(1031).astype(np.int8), -7
     expected, actual, plain = np.ones(4, np.int64), np.ones(4, np.int64), cast(FunctionType, probe)
-    code = machine_code.compile_kernel(plain, machine_code.signature((*inputs, actual)))
+    code = compiler.compile_kernel(plain, signature((*inputs, actual)))
     results = machine_code.MachineCode(plain, code)(*inputs, actual)
     return bool(results == probe(*inputs, expected)) and np.array_equal(actual, expected)
 

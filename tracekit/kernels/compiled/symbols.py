@@ -1,4 +1,4 @@
-"""Finds the functions that an object file calls but does not contain. LLVM ends the process if one is missing.
+"""Reads the symbols of an object file. LLVM ends the process if it calls a function that is missing.
 
 Only the object file shows them all, because the code generator adds calls of its own, such as `memset` for a loop.
 """
@@ -7,29 +7,67 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from struct import iter_unpack, unpack_from
+from typing import NamedTuple
+
+ENTRY = "tracekit_kernel"
+"""The one function that an object file offers."""
 
 ELF, MACH_O = b"\x7fELF\x02\x01", b"\xcf\xfa\xed\xfe"
 """The starts of 64-bit little-endian files. macOS uses Mach-O; LLVM loads ELF elsewhere, even on Windows."""
 SHT_SYMTAB, LC_SYMTAB, N_TYPE = 2, 2, 0x0E
 
 
+class Section(NamedTuple):
+    """A section of an ELF file. `link` is the section of its strings, and `target` the one that it relocates."""
+
+    kind: int
+    flags: int
+    start: int
+    size: int
+    link: int
+    target: int
+    alignment: int
+
+    def contents(self, data: bytes) -> bytes:
+        """Its part of the file."""
+        return data[self.start : self.start + self.size]
+
+
+class Symbol(NamedTuple):
+    """A name for the offset `value` within a section. It is undefined if the section is 0."""
+
+    name: str
+    section: int
+    value: int
+
+
 def undefined_symbols(data: bytes) -> set[str]:
     """Their names as C spells them. Raises ValueError or `struct.error` if the file has an unknown format."""
     if data.startswith(ELF):
-        return {_string(data, start) for start in _in_elf(data)} - {""}
+        return set(_in_elf(data)) - {""}
     if data.startswith(MACH_O):
         return {_string(data, start).removeprefix("_") for start in _in_mach_o(data)}
     raise ValueError("the object file has an unknown format")
 
 
-def _in_elf(data: bytes) -> Iterator[int]:
+def elf_sections(data: bytes) -> list[Section]:
+    """The sections of an ELF file, by number."""
     table, entry_size, count = unpack_from("<Q10xHH", data, 0x28)
-    sections = [unpack_from("<4xI16xQQI", data, table + k * entry_size) for k in range(count)]
-    for kind, start, size, link in sections:
-        if kind == SHT_SYMTAB:
-            strings = sections[link][1]
-            symbols = iter_unpack("<I2xH16x", data[start : start + size])
-            yield from (strings + name for name, section in symbols if not section)
+    return [Section(*unpack_from("<4xIQ8xQQIIQ", data, table + k * entry_size)) for k in range(count)]
+
+
+def elf_symbols(data: bytes, sections: list[Section], table: Section) -> list[Symbol]:
+    """The symbols in a section of the kind `SHT_SYMTAB`, by number."""
+    strings = sections[table.link].start
+    entries = iter_unpack("<I2xHQ8x", table.contents(data))
+    return [Symbol(_string(data, strings + name), section, value) for name, section, value in entries]
+
+
+def _in_elf(data: bytes) -> Iterator[str]:
+    sections = elf_sections(data)
+    for table in sections:
+        if table.kind == SHT_SYMTAB:
+            yield from (symbol.name for symbol in elf_symbols(data, sections, table) if not symbol.section)
 
 
 def _in_mach_o(data: bytes) -> Iterator[int]:
