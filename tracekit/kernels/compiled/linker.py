@@ -41,7 +41,7 @@ def is_supported() -> bool:
 @cache
 def processor() -> tuple[str, ...]:
     """All that the code for this processor depends on; empty unless this is Linux on x86-64."""
-    if sys.platform != "linux" or sys.maxsize < 2**32 or not hasattr(mmap, "PROT_EXEC"):
+    if sys.platform != "linux" or sys.maxsize < 2**32 or not hasattr(mmap, "PROT_READ"):
         return ()
     try:
         # Under an emulator, the system describes the real processor, but NumPy has asked the emulated one.
