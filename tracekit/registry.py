@@ -1,4 +1,4 @@
-"""Finds checks, formats and exports by scanning their packages, so adding one needs no edit elsewhere.
+"""Finds checks and exports by scanning their packages, and formats in the table of their signatures.
 
 Other packages add checks and formats through entry points (docs/guides/plugins.md).
 """
@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterable, Mapping, Set
 from fnmatch import fnmatchcase
 from functools import cache, partial
+from pathlib import Path
 from types import ModuleType
 
 from tracekit.base.pages import page_names
@@ -20,6 +21,7 @@ from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Options
 from tracekit.exports.export import Export
 from tracekit.formats.format import Format
+from tracekit.formats.signatures import SIGNATURES
 
 __all__ = [
     "Check", "Export", "Format", "check", "check_names", "checks", "checks_about", "exports", "find_check", "formats",
@@ -111,18 +113,53 @@ def select_checks(pattern: str, monitors: Iterable[str] = ()) -> list[str]:
 
 @cache
 def formats() -> Mapping[str, Format]:
-    """Every foreign format by name, in order of name."""
-    own = built_in_formats()
-    plugged = installed("tracekit.formats", partial(named, kind=Format), {"parquet", *own})
-    return {f.name: f for f in sorted([*own.values(), *plugged.values()], key=lambda f: f.name)}
+    """Every foreign format by name, in order of name. This imports all readers: see `find_format` and `formats_for`."""
+    return {format.name: format for format in _with_other_formats(SIGNATURES)}
+
+
+def find_format(name: str) -> Format | None:
+    """The format with this name, or None. No other reader is imported."""
+    candidates = _with_other_formats(SIGNATURES.keys() & {name})
+    return next((format for format in candidates if format.name == name), None)
+
+
+def formats_for(head: bytes) -> list[Format]:
+    """The formats that may recognize a file with this start, in order of name. No other reader is imported."""
+    return _with_other_formats(name for name, signature in SIGNATURES.items() if signature.fits(head))
+
+
+def format_of_folder(folder: Path) -> Format | None:
+    """The first format that reads this folder as a whole, or None."""
+    names = [name for name, known in SIGNATURES.items() if any(any(folder.glob(glob)) for glob in known.in_folder)]
+    return next((format for format in _with_other_formats(names) if format.can_read_folder(folder)), None)
+
+
+def is_built_in(format: Format) -> bool:
+    """Whether a format does not come from a plugin."""
+    return format.name not in _plugged_formats()
+
+
+def _with_other_formats(names: Iterable[str]) -> list[Format]:
+    """Some formats of `SIGNATURES`, and all that are not in it, in order of name."""
+    from tracekit.mappings.shipped import FORMATS
+
+    chosen = [*map(_import_format, names), *FORMATS, *_plugged_formats().values()]
+    return sorted(chosen, key=lambda format: format.name)
 
 
 @cache
-def built_in_formats() -> Mapping[str, Format]:
-    """The formats that do not come from a plugin."""
-    modules = [*_import_all("tracekit.formats"), *_import_all("tracekit.mappings.shipped")]
-    found: list[Format] = [module.FORMAT for module in modules if hasattr(module, "FORMAT")]
-    return {f.name: f for f in (*found, *(format for module in modules for format in getattr(module, "FORMATS", ())))}
+def _import_format(name: str) -> Format:
+    module = importlib.import_module(f"tracekit.formats.{SIGNATURES[name].module}")
+    defined: Iterable[Format] = getattr(module, "FORMATS", None) or [module.FORMAT]
+    return next(format for format in defined if format.name == name)
+
+
+@cache
+def _plugged_formats() -> dict[str, Format]:
+    from tracekit.mappings.shipped import FORMATS
+
+    taken = {"parquet", *SIGNATURES, *(format.name for format in FORMATS)}
+    return installed("tracekit.formats", partial(named, kind=Format), taken)
 
 
 @cache

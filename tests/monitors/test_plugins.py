@@ -12,7 +12,7 @@ from tests.monitors.runs import DOCS, command, run_page
 from tracekit.base.plugins import installed
 from tracekit.history.models.choice import models
 from tracekit.protocols import protocols
-from tracekit.registry import Check, Format, _checks_outside, _plugged_checks, formats
+from tracekit.registry import Check, Format, _checks_outside, _plugged_checks, _plugged_formats, formats
 
 EXAMPLE = DOCS / "examples/plugin"
 FAILING_CHECK = Check("", lambda execution, options: 1 / 0, lambda execution: True)
@@ -22,7 +22,7 @@ FAILING_FORMAT = Format("", "", lambda path, head: 1 / 0, lambda path: [])
 @pytest.fixture
 def install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     def forget() -> None:
-        for found in (_checks_outside, _plugged_checks, formats, models, protocols):
+        for found in (_checks_outside, _plugged_checks, _plugged_formats, formats, models, protocols):
             found.cache_clear()
 
     def write(groups: dict[str, dict[str, str]]) -> None:

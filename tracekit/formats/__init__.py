@@ -1,1 +1,1 @@
-"""Readers of file formats. The registry finds every module in this package that defines ``FORMAT`` or ``FORMATS``."""
+"""Readers of file formats. A reader's module defines ``FORMAT`` or ``FORMATS``, and is listed in `signatures`."""

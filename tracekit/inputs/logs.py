@@ -18,7 +18,7 @@ from tracekit.inputs.readers import MISFITS
 from tracekit.inputs.reading import Reader, existing, read_span_files
 from tracekit.inputs.recognition import INFER
 from tracekit.inputs.tables import as_file, is_declared
-from tracekit.registry import formats
+from tracekit.registry import find_format
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import Alternative, Guess, in_every_reading
 from tracekit.trace.trace import Trace
@@ -91,7 +91,7 @@ class Logs:
         unknown = [p for p, one in outcomes.items() if getattr(one, "kind", None) is ErrorKind.UNKNOWN_FORMAT]
         logs = [log for found in outcomes.values() if unknown and isinstance(found, list) for log in found]
         readers = sorted({account.reader for log in logs for account in log.accounts})
-        servers = [name for name in readers if name in formats() and formats()[name].scattered]
+        servers = [name for name in readers if (known := find_format(name)) and known.scattered]
         again = {paths: self._try(files[paths], servers) for paths in unknown if servers}
         return {paths: found for paths, found in again.items() if isinstance(found, list)}
 

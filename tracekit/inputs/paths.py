@@ -16,7 +16,7 @@ from tracekit.inputs.containers import opened
 from tracekit.inputs.memory_files import MemoryPath
 from tracekit.inputs.reading import STORED
 from tracekit.inputs.tables import parts_of
-from tracekit.registry import formats
+from tracekit.registry import format_of_folder
 from tracekit.trace.storage import S3, as_path
 
 NEVER_RECORDINGS = {".html", ".md", ".png", ".py", ".pyc", ".sarif", ".sh", ".svg", ".toml", ".xml", ".yaml", ".yml"}
@@ -113,7 +113,7 @@ def _walk(folder: Path, seen: set[str], errors: dict[str, TracekitError]) -> Ite
         entries = sorted(folder.iterdir(), key=lambda entry: (entry.is_symlink(), entry.name))
     except OSError as error:
         raise TracekitError("TK343", "cannot list the folder", at=str(folder), found=error.strerror) from None
-    if any(known.can_read_folder(folder) for known in formats().values()) or parts_of(folder):
+    if format_of_folder(folder) or parts_of(folder):
         yield folder
         return
     stored = [folder / name for name in STORED if folder / name in entries]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import tempfile
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -15,7 +14,7 @@ from tracekit.inputs.containers import refuse_container, refuse_known_binary
 from tracekit.inputs.drafting import Drafted, draft_of
 from tracekit.inputs.memory_files import MemoryPath
 from tracekit.inputs.recognition import INFER, format_named, own_reader, recognise, unknown_format
-from tracekit.registry import built_in_formats
+from tracekit.registry import is_built_in
 from tracekit.trace.trace import SkipKind, Trace
 
 if TYPE_CHECKING:
@@ -65,9 +64,11 @@ def read_mapped(log: Path, mapping: MappingFile) -> list[Trace]:
 
 def read_known(log: Path, format: Format) -> list[Trace]:
     """Reads a log of a known format. A plugin's reader may open its file by name, and may keep no account."""
-    if format.name in built_in_formats():
+    if is_built_in(format):
         return format.read(log)
     if isinstance(log, MemoryPath) and log.is_file():
+        import tempfile
+
         with tempfile.TemporaryDirectory(prefix="tracekit-") as folder:
             Path(folder, log.name).write_bytes(log.read_bytes())
             traces = [replace(trace, path=str(log)) for trace in format.read(Path(folder, log.name))]

@@ -27,7 +27,7 @@ from tracekit.inputs.recognition import INFER, NATIVE, format_named
 from tracekit.inputs.samples import find_sample
 from tracekit.inputs.tables import as_file, as_json_lines, is_trace, without_false_order
 from tracekit.inputs.wrappers import is_wrapped
-from tracekit.registry import formats
+from tracekit.registry import format_of_folder
 from tracekit.trace.parquet import MAGIC, Progress, read_parquet, read_table
 from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.storage import as_path
@@ -77,7 +77,7 @@ def read_traces(
     """
     file = as_file(existing(path))
     if file.is_dir():
-        if owner := next((known for known in formats().values() if known.can_read_folder(file)), None):
+        if owner := format_of_folder(file):
             return owner.read(file)
         return read_traces(_only_recording(file), format, progress)
     return [with_origin(without_false_order(trace, file), file) for trace in _read_file(file, format, progress)]

@@ -11,7 +11,7 @@ from tracekit.errors import ErrorKind, TracekitError, nearest
 from tracekit.formats.format import Format
 from tracekit.formats.text import HEAD, MAX_FIRST_LINE, first_line, head_of, is_binary, open_stream, size_of
 from tracekit.inputs.containers import refuse_known_binary
-from tracekit.registry import formats
+from tracekit.registry import find_format, formats, formats_for
 from tracekit.trace.columns import matching
 
 NATIVE = "parquet"
@@ -26,8 +26,9 @@ BATCH = 64
 
 def format_named(name: str) -> Format:
     """Returns a format. Raises TracekitError TK202 if there is none with this name."""
-    known = formats()
-    if name not in known:
+    format = find_format(name)
+    if format is None:
+        known = formats()
         near = nearest(name, [*known, NATIVE, INFER])
         raise TracekitError(
             "TK202",
@@ -37,7 +38,7 @@ def format_named(name: str) -> Format:
             near=near,
             help="tracekit list formats shows all formats",
         )
-    return known[name]
+    return format
 
 
 def recognise(path: Path, head: bytes) -> Format | None:
@@ -46,9 +47,9 @@ def recognise(path: Path, head: bytes) -> Format | None:
     Raises TK117 if none fits a first line that was cut off. Such a file may be a recording, so it is never skipped.
     """
     # A file may be a single line of many megabytes. Look at all of it only if its beginning is not enough.
-    fitting = [f for f in formats().values() if f.can_read(path, head[:HEAD])]
+    fitting = _formats_that_read(path, head[:HEAD])
     if len(head) > HEAD and (len(fitting) != 1 or any(f.refines == fitting[0].name for f in formats().values())):
-        fitting = [f for f in formats().values() if f.can_read(path, head)]
+        fitting = _formats_that_read(path, head)
     if not fitting and len(head) >= HEAD and not is_binary(head):
         fitting = _scattered_in(path)
         if not fitting and len(head) > MAX_FIRST_LINE and not head.endswith(b"\n"):
@@ -69,6 +70,10 @@ def recognise(path: Path, head: bytes) -> Format | None:
             help=f"choose one, as in --from {fitting[0].name}",
         )
     return fitting[0] if fitting else None
+
+
+def _formats_that_read(path: Path, head: bytes) -> list[Format]:
+    return [format for format in formats_for(head) if format.can_read(path, head)]
 
 
 def late_start(path: Path) -> TracekitError | None:

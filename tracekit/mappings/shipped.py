@@ -24,8 +24,8 @@ def signatures(mapping: str) -> list[tuple[str, str]]:
     return [(phrase.strip("'"), pattern.strip("'")) for phrase, _, pattern in entries]
 
 
-def _recognises(mapping: str, path: Path, head: bytes) -> bool:
-    return any(_has_line(head, phrase.encode(), pattern.encode()) for phrase, pattern in signatures(mapping))
+def _recognises(lines: list[tuple[bytes, bytes]], path: Path, head: bytes) -> bool:
+    return any(_has_line(head, phrase, pattern) for phrase, pattern in lines if phrase in head)
 
 
 def _has_line(text: bytes, phrase: bytes, pattern: bytes) -> bool:
@@ -49,15 +49,16 @@ def _read(mapping: Path, path: Path) -> list[Trace]:
 def _format(mapping: Path) -> Format:
     """Wraps a mapping as a format. The comment on its first line is the summary."""
     text = mapping.read_text("utf-8")
+    lines = signatures(text)
     return Format(
         name=mapping.stem,
         summary=text.partition("\n")[0].lstrip("# "),
-        can_read=partial(_recognises, text),
+        can_read=partial(_recognises, [(phrase.encode(), pattern.encode()) for phrase, pattern in lines]),
         read=partial(_read, mapping),
         example=text,
         refines="jepsen-edn",
         scattered="\n[servers]\n" in text,
-        phrases=tuple(phrase for phrase, _ in signatures(text)),
+        phrases=tuple(phrase for phrase, _ in lines),
     )
 
 
