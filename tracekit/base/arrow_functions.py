@@ -1,12 +1,48 @@
-"""Arrow's compute functions by name, for the code that every analysis runs.
+"""Arrow's compute functions, for the code that every analysis runs.
 
-Importing `pyarrow.compute` takes a tenth of a small analysis, because it generates docstrings. It re-exports these
-names from a private module, which is used as long as it exists.
+Importing `pyarrow.compute` takes a tenth of a small analysis, because it generates docstrings. Methods such as
+``array.take`` and ``array.cast`` import it too. It re-exports these names from a private module, which is used as long
+as it exists.
 """
 
-try:
-    from pyarrow._compute import MatchSubstringOptions, call_function
-except ImportError:
-    from pyarrow.compute import MatchSubstringOptions, call_function
+from __future__ import annotations
 
-__all__ = ["MatchSubstringOptions", "call_function"]
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+from numpy.typing import NDArray
+
+try:
+    from pyarrow._compute import CastOptions, MatchSubstringOptions, call_function
+except ImportError:
+    from pyarrow.compute import CastOptions, MatchSubstringOptions, call_function
+
+__all__ = ["call_function", "cast", "dictionary_encode", "from_integers", "match_regex", "take"]
+
+
+def cast(array: pa.Array, kind: pa.DataType) -> pa.Array:
+    """As ``array.cast(kind)``."""
+    return array if array.type == kind else call_function("cast", [array], CastOptions.safe(kind))
+
+
+def dictionary_encode(array: pa.Array) -> pa.DictionaryArray:
+    """As ``array.dictionary_encode()``."""
+    return call_function("dictionary_encode", [array])
+
+
+def match_regex(texts: pa.Array, pattern: str) -> pa.BooleanArray:
+    """Which strings contain a match of an RE2 expression."""
+    return call_function("match_substring_regex", [texts], MatchSubstringOptions(pattern))
+
+
+def take(array: pa.Array, positions: NDArray[Any], valid: NDArray[np.bool_] | None = None) -> pa.Array:
+    """The elements at some positions, and null where `valid` is false."""
+    return call_function("take", [array, from_integers(positions, valid)])
+
+
+def from_integers(numbers: NDArray[Any], valid: NDArray[np.bool_] | None = None) -> pa.Array:
+    """As ``pa.array(numbers)``, which imports `numpy.ma`, and pandas if it is installed."""
+    bits = None if valid is None else pa.py_buffer(np.packbits(valid, bitorder="little"))
+    data = pa.py_buffer(np.ascontiguousarray(numbers))
+    return pa.Array.from_buffers(pa.from_numpy_dtype(numbers.dtype), len(numbers), [bits, data])
