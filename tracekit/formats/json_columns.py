@@ -12,6 +12,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int8, Int64, factorize
+from tracekit.base.arrow_functions import cast, dictionary_encode, from_integers
 from tracekit.base.threads import parallel_map
 from tracekit.base.words import as_int
 from tracekit.formats.text import coded
@@ -107,7 +108,7 @@ class Part(NamedTuple):
         """
         kind, number, texts = source.canonical(spans, as_numbers=True)
         if len(texts):
-            encoded = texts.dictionary_encode()
+            encoded = dictionary_encode(texts)
             number[kind == TEXT if len(texts) < len(kind) else slice(None)] = numbers_of(encoded.indices)
         others: list[str] = []
         bad: list[tuple[int, str]] = []
@@ -192,9 +193,9 @@ class JsonColumn:
         parts = self.parts
         owned = [part.number[part.kind == INTEGER] for part in parts]
         numbers, places = factorize(np.concatenate(owned))
-        spelled = pa.array(numbers).cast(pa.large_string())
+        spelled = cast(from_integers(numbers), pa.large_string())
         others = pa.array([text for part in parts for text in part.others], pa.large_string())
-        encoded = pa.concat_arrays([*(part.texts for part in parts), spelled, others]).dictionary_encode()
+        encoded = dictionary_encode(pa.concat_arrays([*(part.texts for part in parts), spelled, others]))
         table, codes = numbers_of(encoded.indices), np.empty(len(self.kind), np.int32)
         texts, integers, rest = np.split(table, [len(table) - len(others) - len(numbers), len(table) - len(others)])
         unfilled = codes
@@ -210,7 +211,7 @@ class JsonColumn:
                 out[part.kind == INTEGER] = integers[places[: len(own)]]
                 out[part.kind == OTHER] = rest[part.number[part.kind == OTHER]]
             texts, places, rest = texts[len(part.texts) :], places[len(own) :], rest[len(part.others) :]
-        return Column(codes, self._valid(), encoded.dictionary.cast(pa.string()))
+        return Column(codes, self._valid(), cast(encoded.dictionary, pa.string()))
 
     def names(self) -> Column:
         """Returns the values with the quotes removed from strings. Other values stay JSON."""
