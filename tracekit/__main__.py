@@ -4,6 +4,7 @@ import gc
 import os
 import sys
 
+from tracekit.base.workers import allow_forking
 from tracekit.cli.main import main
 from tracekit.trace.memory import keep_freed
 
@@ -14,6 +15,9 @@ def run() -> None:
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     # Arrow's own allocator keeps what it frees, so NumPy could not reuse it.
     os.environ.setdefault("ARROW_DEFAULT_MEMORY_POOL", "system")
+    # That allocator also starts a thread, which would make it unsafe to fork.
+    os.environ.setdefault("JE_ARROW_MALLOC_CONF", "background_thread:false")
+    allow_forking()
     if "--follow" in sys.argv:
         keep_freed()  # Getting fresh pages for each window would take a sixth of the time.
         sys.setswitchinterval(0.0005)  # The thread that reads must not hold up the one that checks.

@@ -22,6 +22,7 @@ from tracekit.execution import Options
 from tracekit.exports.export import Export
 from tracekit.formats.format import Format
 from tracekit.formats.signatures import SIGNATURES
+from tracekit.history.models.choice import MODELS, models
 
 __all__ = [
     "Check", "Export", "Format", "check", "check_names", "checks", "checks_about", "exports", "find_check", "formats",
@@ -137,6 +138,11 @@ def format_of_folder(folder: Path) -> Format | None:
 def is_built_in(format: Format) -> bool:
     """Whether a format does not come from a plugin."""
     return format.name not in _plugged_formats()
+
+
+def has_plugins() -> bool:
+    """Whether an installed package offers checks, formats or models."""
+    return bool(_plugged_checks() or _plugged_formats()) or len(models()) > len(MODELS)
 
 
 def _with_other_formats(names: Iterable[str]) -> list[Format]:

@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Self
 
 from tracekit.analysis import whole
@@ -15,6 +15,7 @@ from tracekit.analysis.parts.engines import Progress
 from tracekit.analysis.parts.estimate import analysis_bytes, file_bytes, ran_out_of_memory
 from tracekit.analysis.result import RunResult
 from tracekit.base.immutable import immutable_value
+from tracekit.base.usercode import names_file
 from tracekit.base.words import size
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution, Options
@@ -23,6 +24,7 @@ from tracekit.inputs.paths import Files
 from tracekit.inputs.reading import Reader, read_traces
 from tracekit.inputs.runs import Inputs, read_runs
 from tracekit.inputs.settings import Settings
+from tracekit.inputs.sharing import share
 from tracekit.trace.memory import BASE, MINIMUM, allowed
 from tracekit.trace.trace import Trace
 
@@ -107,7 +109,7 @@ class Analyst:
         peak = sum(one.loaded for one in estimates) + max((one.extra for one in estimates), default=0)
         if more.get("loaded") or (is_local and peak <= self._room):
             with suppress(MemoryError):
-                inputs = read_runs(files, config, read, **more)
+                inputs = read_runs(files, config, read, in_parallel=True, **more)
                 if more.get("loaded") or not any(error.code == "TK114" for error in inputs.errors.values()):
                     return inputs
             inputs = Inputs()  # Let go of what was read.
@@ -127,20 +129,45 @@ class Analyst:
         is_stopped: whether the user has pressed Ctrl-C. The remaining runs are then `unchecked`.
         """
         spread = self._large.spread(runs, config) if "_large" in vars(self) else {}
-        for trace, paths in runs.items():
-            settings = config.settings(*paths)
-            try:
-                if is_stopped():
-                    raise KeyboardInterrupt
-                result = spread[trace]() if trace in spread else self.check(trace, settings, settings.options, progress)
-            except TracekitError as error:
-                yield paths, error
-            except KeyboardInterrupt:
-                if len(runs) == 1:
-                    raise
-                yield paths, replace(whole.unchecked(trace), command=command)
-            else:
-                yield paths, replace(result, command=command, rests_on=(*result.rests_on, *config.describe(*paths)))
+        traces = list(runs)
+        settings = [config.settings(*paths) for paths in runs.values()]
+
+        def check_here(number: int) -> RunResult:
+            trace, own = traces[number], settings[number]
+            return spread[trace]() if trace in spread else self.check(trace, own, own.options, progress)
+
+        def check_in_worker(number: int) -> RunResult:
+            result = check_whole(Execution(traces[number], settings[number].options), settings[number], None)
+            if any(map(ran_out_of_memory, result.checks)):
+                raise MemoryError  # The command as a whole may have enough.
+            return replace(result, execution=None)
+
+        def show_waiting(number: int) -> None:
+            if progress:
+                progress(f"checking {traces[number].path}", number, len(traces))
+
+        with share(check_in_worker, len(traces), in_parallel=self._may_share(traces, settings)) as workers:
+            for number, (trace, paths) in enumerate(runs.items()):
+                try:
+                    if is_stopped():
+                        raise KeyboardInterrupt
+                    result = workers.result(number, partial(check_here, number), partial(show_waiting, number))
+                except TracekitError as error:
+                    yield paths, error
+                except KeyboardInterrupt:
+                    workers.stop()
+                    if len(runs) == 1:
+                        raise
+                    yield paths, replace(whole.unchecked(trace), command=command)
+                else:
+                    rests_on = (*result.rests_on, *config.describe(*paths))
+                    yield paths, replace(result, command=command, rests_on=rests_on)
+
+    def _may_share(self, traces: Sequence[Trace], settings: Sequence[Settings]) -> bool:
+        """Whether other processes may check the runs. They return no execution, and must not run the user's code."""
+        if self.for_report or "_large" in vars(self) or any(len(trace) >= MIN_CUT for trace in traces):
+            return False
+        return not any(own.monitor or names_file(str(own.model or "")) for own in settings)
 
     def check(self, trace: Trace, settings: Settings, options: Options, progress: whole.Progress | None) -> RunResult:
         """Checks one of the runs that `read` has returned. Raises like `tracekit.analysis.whole.analyze`."""

@@ -33,6 +33,8 @@ from tracekit.trace.trace import Trace
 from tracekit.version import TOOL
 
 Progress = Callable[[str, int, int], None]
+MIN_HASHED_APART = 50_000
+"""From this many events on, it pays to hash the file in another thread while the checks run."""
 NOT_CHECKED = "not-checked"
 """The name of the only check in the result of a run whose turn never came."""
 
@@ -68,10 +70,11 @@ def analyze(
         trace = read_trace(trace)
     execution = trace if isinstance(trace, Execution) else Execution(trace, options)
     request = Request.of([check] if isinstance(check, str) else check, expect, everything, execution)
-    digest = Task(lambda: execution.trace.digest)  # A large text takes a while to hash.
+    hashing = Task(lambda: execution.trace.digest) if len(execution.trace) >= MIN_HASHED_APART else None
     results, not_checked = _judge(request, execution, progress)
     results = weigh(results, execution, lambda other, only: _judge(request, other, progress, only)[0])
-    result = conclude(request, execution, results, not_checked, digest.result())
+    digest = hashing.result() if hashing else execution.trace.digest
+    result = conclude(request, execution, results, not_checked, digest)
     return replace(result, seconds=time.perf_counter() - started, command=command)
 
 

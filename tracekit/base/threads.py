@@ -120,6 +120,11 @@ def sparing_one_processor() -> Iterator[None]:
         _spared.reset(token)
 
 
+def use_one_processor() -> None:
+    """From now on, this thread's parallel work starts no threads, because other processes keep the processors busy."""
+    _spared.set(os.cpu_count() or 1)
+
+
 def processors() -> int:
     """How many threads may work at once."""
     return max(1, min(os.cpu_count() or 1, 8) - _spared.get())

@@ -6,9 +6,10 @@ import os
 import shutil
 import signal
 import sys
+import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -16,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from tracekit.base.signals import handling
+from tracekit.base.threads import THREAD_BYTES, require_memory
 from tracekit.base.words import clean, parse_duration, parse_size
 from tracekit.errors import TracekitError
 
@@ -25,6 +27,8 @@ if TYPE_CHECKING:
 COLOURS = {"violated": "red", "unknown": "yellow", "holds": "green"}
 PROGRESS_DELAY_S = 1.0
 """Seconds before progress is shown."""
+STAGES_DELAY_S = 0.2
+"""The same for the stages of an analysis."""
 PROGRESS_LINE_S = 20.0
 """Seconds between two lines of progress in a log."""
 
@@ -91,7 +95,7 @@ def progress(what: str) -> Iterator[Callable[[int, int], None]]:
 
 
 @contextmanager
-def stages(delay_s: float = 0.0) -> Iterator[Callable[[str, int, int], None]]:
+def stages(delay_s: float = STAGES_DELAY_S) -> Iterator[Callable[[str, int, int], None]]:
     """Shows on stderr how far long work has come. Yields ``advance(what, done, total)``; an empty name clears it.
 
     A terminal gets a bar, after a delay. A log gets a line now and then.
@@ -104,27 +108,64 @@ def stages(delay_s: float = 0.0) -> Iterator[Callable[[str, int, int], None]]:
 
 
 class _Bar:
+    """Appears once work has gone on for a while. Importing and drawing it takes longer than checking a small run."""
+
     def __init__(self, delay_s: float) -> None:
-        self.shown_from, self.done = time.monotonic() + delay_s, 0
+        self.delay_s = delay_s
+        self.stage = ("", 0, 0)
         self.bar: Any = None
+        self.timer: threading.Timer | None = None
+        self.lock = threading.Lock()
 
     def advance(self, what: str, done: int, total: int) -> None:
-        if self.bar is not None and (not what or done < self.done):  # The time left is estimated for each stage.
+        if not what:
+            self._clear()
+            return
+        with self.lock:
+            is_new_stage = done < self.stage[1]
+            self.stage = (what, done, total)
+            if self.bar is not None:
+                self._draw(restart=is_new_stage)  # The time left is estimated for each stage.
+            elif self.timer is None:
+                self._start_timer()
+
+    def _start_timer(self) -> None:
+        timer = threading.Timer(self.delay_s, self._appear)
+        timer.daemon = True
+        with suppress(RuntimeError, MemoryError):  # The work goes on without a bar.
+            require_memory(THREAD_BYTES)
+            timer.start()
+            self.timer = timer
+
+    def _appear(self) -> None:
+        with self.lock:
+            self._draw(restart=True)
+
+    def _draw(self, restart: bool) -> None:
+        from rich.console import Console
+        from rich.progress import Progress, SpinnerColumn
+
+        what, done, total = self.stage
+        description = clean(what).replace("[", r"\[")
+        if not restart:
+            self.bar.update(self.bar.task_ids[0], description=description, completed=done, total=total)
+            return
+        if self.bar is not None:
+            self.bar.stop()
+        self.bar = Progress(
+            SpinnerColumn(), *Progress.get_default_columns(), console=Console(stderr=True), transient=True
+        )
+        self.bar.add_task(description, total=total, completed=done)
+        self.bar.start()
+
+    def _clear(self) -> None:
+        if self.timer is not None:
+            self.timer.cancel()
+            self.timer.join()
+            self.timer = None
+        if self.bar is not None:
             self.bar.stop()
             self.bar = None
-        if not what or time.monotonic() < self.shown_from:
-            return
-        if self.bar is None:
-            from rich.console import Console
-            from rich.progress import Progress, SpinnerColumn
-
-            self.bar = Progress(
-                SpinnerColumn(), *Progress.get_default_columns(), console=Console(stderr=True), transient=True
-            )
-            self.bar.add_task("", total=total, completed=done)
-            self.bar.start()
-        self.done = done
-        self.bar.update(self.bar.task_ids[0], description=clean(what).replace("[", r"\["), completed=done, total=total)
 
 
 class _Lines:

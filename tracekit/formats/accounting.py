@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrow_functions import match_regex
 from tracekit.base.immutable import immutable
 from tracekit.base.words import shorten
 from tracekit.formats.excerpt import Excerpt
@@ -143,7 +143,7 @@ class Ledger(Rejects):
         starts = np.append(0, ranges.reshape(-1))
         pieces = slices(self.data, starts)
         counted = np.ones(len(starts), np.bool_)
-        counted[::2] = ~numbers_of(pc.match_substring_regex(pieces.take(np.arange(0, len(starts), 2)), between))
+        counted[::2] = ~numbers_of(match_regex(pieces.take(np.arange(0, len(starts), 2)), between))
         self.in_records(np.searchsorted(feeds, starts[counted]) + 1, pieces.filter(counted))
         numbers = np.flatnonzero(np.flatnonzero(counted) % 2) + 1
         self.use(numbers)
@@ -193,10 +193,12 @@ class Ledger(Rejects):
     def unexplained(self, expression: str, unless: str = "") -> Int64:
         """Returns the lines, so far neither used nor ignored, in which RE2 finds one expression and not the other."""
         places = np.flatnonzero(self.status == UNEXPLAINED)
-        texts = self.take(places) if len(places) else pa.array([], pa.string())
-        found = numbers_of(pc.match_substring_regex(texts, expression))
+        if not len(places):
+            return places
+        texts = self.take(places)
+        found = numbers_of(match_regex(texts, expression))
         if unless:
-            found = found & ~numbers_of(pc.match_substring_regex(texts, unless))
+            found = found & ~numbers_of(match_regex(texts, unless))
         lines: Int64 = places[found] + self.offset
         return lines
 

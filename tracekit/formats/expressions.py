@@ -8,9 +8,9 @@ from functools import partial
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 from numpy.typing import NDArray
 
+from tracekit.base.arrow_functions import match_regex
 from tracekit.base.immutable import immutable_value
 from tracekit.errors import TracekitError
 from tracekit.formats.captures import by_slices, extract_groups
@@ -52,7 +52,7 @@ class Expression:
 
     def found_in(self, texts: pa.Array) -> NDArray[np.bool_]:
         """Returns which strings contain a match. A null does not."""
-        pieces = by_slices(partial(pc.match_substring_regex, pattern=self.text), texts)
+        pieces = by_slices(partial(match_regex, pattern=self.text), texts)
         return np.concatenate([numbers_of(piece.fill_null(False)) for piece in pieces])
 
     def extract(self, texts: pa.Array) -> pa.StructArray:

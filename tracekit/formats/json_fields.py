@@ -9,8 +9,8 @@ from typing import TypeVar
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 
+from tracekit.base.arrow_functions import match_regex
 from tracekit.trace.columns import numbers_of
 
 T = TypeVar("T")
@@ -29,7 +29,7 @@ def repeated_keys(objects: pa.Array, keys: Collection[str]) -> dict[int, str]:
     between = r"(?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*"
     expression = "|".join(rf"{key} ?:{between}{key} ?:" for key in quoted)
     repeated: dict[int, str] = {}
-    for row in np.flatnonzero(numbers_of(pc.match_substring_regex(objects, expression))).tolist() if keys else ():
+    for row in np.flatnonzero(numbers_of(match_regex(objects, expression))).tolist() if keys else ():
         try:
             pairs = json.loads(objects[row].as_py(), object_pairs_hook=tuple)
         except (ValueError, RecursionError):

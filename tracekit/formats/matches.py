@@ -4,18 +4,21 @@ from __future__ import annotations
 
 import re
 from itertools import accumulate, pairwise
+from typing import TYPE_CHECKING
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64
+from tracekit.base.arrow_functions import take
 from tracekit.base.immutable import immutable
 from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
-from tracekit.formats.expressions import Expression
 from tracekit.formats.text import Rejects, offsets_of
 from tracekit.trace.columns import Column, from_arrow
+
+if TYPE_CHECKING:
+    from tracekit.formats.expressions import Expression
 
 BATCH = 1 << 16
 MARK = b"\1"
@@ -99,6 +102,8 @@ def _splice(pieces: list[Matches]) -> Matches | None:
 
 def _search(expression: Expression, data: bytes, begin: int, end: int) -> Matches:
     """Has RE2 rewrite each match as its groups between marker bytes, which avoids a Python loop over matches."""
+    import pyarrow.compute as pc  # Built-in patterns do without it.
+
     parts = len(expression.groups) + 1
     searched = pa.array([data[begin:end].replace(MARK, b" ")], pa.large_string())
     written = MARK + MARK.join(b"\\%d" % part for part in range(parts)) + MARK
@@ -152,7 +157,7 @@ def texts_at(data: bytes | memoryview, spans: Int64) -> Column:
     # The ranges ascend, so they and the gaps between them form one string array over the whole buffer.
     bounds = np.stack([np.where(present, spans[:, 0], ends), ends], axis=1).reshape(-1)
     strings = pa.LargeStringArray.from_buffers(max(0, len(bounds) - 1), pa.py_buffer(bounds), pa.py_buffer(data))
-    texts = strings.take(pa.array(np.arange(0, len(bounds), 2), mask=~present))
+    texts = take(strings, np.arange(0, len(bounds), 2), present)
     try:
         texts.validate(full=True)
     except pa.ArrowInvalid:  # a range splits a UTF-8 character

@@ -17,15 +17,20 @@ from tracekit.inputs.near_traces import Outcome, is_better, needs_draft
 from tracekit.inputs.readers import MISFITS
 from tracekit.inputs.reading import Reader, existing, read_span_files
 from tracekit.inputs.recognition import INFER
+from tracekit.inputs.sharing import share
 from tracekit.inputs.tables import as_file, is_declared
 from tracekit.registry import find_format
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import Alternative, Guess, in_every_reading
+from tracekit.trace.storage import VirtualPath
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
     from tracekit.inputs.rotation import Rotated
     from tracekit.mappings.drafts.infer import Draft
+
+MAX_SHARED_BYTES = 4 << 20
+"""Files up to this size may be read side by side. A larger one keeps all processors busy by itself."""
 
 Paths = tuple[str, ...]
 Origins = dict[Trace, Paths]
@@ -42,6 +47,7 @@ class Logs:
     join: what ``--join`` or ``--separate`` says.
     named: the files that the user has named. Only these are drafted without ``--from infer``.
     about: what the settings say that the logs are about; see `Settings.subjects`.
+    in_parallel: whether `read` has no effect but its result, so that other processes may call it.
     """
 
     read: Reader
@@ -49,6 +55,7 @@ class Logs:
     join: bool | None
     named: Collection[str] = field(default_factory=set)
     about: Collection[str] = ()
+    in_parallel: bool = False
 
     def read_all(self, files: Mapping[str, Path]) -> tuple[Origins, dict[str, TracekitError]]:
         """Returns the logs, and the errors by path. Raises TracekitError TK3xx for a wrong setting."""
@@ -68,11 +75,25 @@ class Logs:
                 raise
             return error
 
+    def _try_each(self, files: Sequence[Path], formats: Sequence[str]) -> list[Outcome]:
+        def try_file(number: int) -> Outcome:
+            return self._try(files[number], formats)
+
+        def try_in_worker(number: int) -> Outcome:
+            outcome = try_file(number)
+            if isinstance(outcome, TracekitError) and outcome.code == "TK114":
+                raise MemoryError  # The command as a whole may have enough.
+            return outcome
+
+        in_parallel = self.in_parallel and all(map(_is_small, files))
+        with share(try_in_worker, len(files), in_parallel=in_parallel) as workers:
+            return [workers.result(number, partial(try_file, number)) for number in range(len(files))]
+
     # Files that nothing recognizes
 
     def _read_each(self, files: Mapping[Paths, Path]) -> dict[Paths, Outcome]:
         stated, is_asked = [name for name in self.formats if name != INFER], INFER in self.formats
-        outcomes = {paths: self._try(file, stated) for paths, file in files.items()}
+        outcomes = dict(zip(files, self._try_each(list(files.values()), stated), strict=True))
         if stated:
             unknown = {paths: file for paths, file in files.items() if is_asked and _is_misfit(outcomes[paths])}
             return outcomes | self._read_as_drafted(unknown, is_asked)
@@ -183,6 +204,13 @@ def _as_own_log(piece: Outcome, whole: Trace, rotated: Rotated) -> Outcome:
     other = Alternative("they are one log", "the files are named like a rotated log", together, reread)
     guess = Guess(Assumed.READER, f"each file is {chosen}", evidence, apart, [other])
     return [replace(log, inferred=(*log.inferred, guess)) for log in piece] if isinstance(piece, list) else piece
+
+
+def _is_small(file: Path) -> bool:
+    try:
+        return not isinstance(file, VirtualPath) and file.stat().st_size <= MAX_SHARED_BYTES
+    except OSError:
+        return False
 
 
 def _logs_to_draft(file: Path, is_asked: bool) -> list[Path]:

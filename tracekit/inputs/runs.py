@@ -53,7 +53,13 @@ class Inputs:
 
 
 def read_runs(
-    files: Files, config: Config, read: Reader = read_traces, *, loaded: Sequence[Trace] = (), merge_spans: bool = False
+    files: Files,
+    config: Config,
+    read: Reader = read_traces,
+    *,
+    loaded: Sequence[Trace] = (),
+    merge_spans: bool = False,
+    in_parallel: bool = False,
 ) -> Inputs:
     """The runs in some files. A file that cannot be read becomes an error, and costs only its own run.
 
@@ -61,6 +67,7 @@ def read_runs(
     ----------
     loaded: more logs, which are already in memory.
     merge_spans: treat files of spans as one run, even if they share no request.
+    in_parallel: see `Logs`.
 
     Raises
     ------
@@ -75,7 +82,7 @@ def read_runs(
     unread: dict[str, TracekitError] = {}
     for paths in groups.values() or [[]]:
         join = config.settings(*paths[:1]).join
-        logs, failed = _read_logs(paths, files, config, read, join)
+        logs, failed = _read_logs(paths, files, config, read, join, in_parallel)
         logs = dict.fromkeys(loaded, ()) | logs
         unread |= failed
         for path, error in failed.items():
@@ -169,7 +176,7 @@ def unjoined_logs(runs: Origins, config: Config) -> list[str]:
 
 
 def _read_logs(
-    paths: list[str], files: Files, config: Config, read: Reader, join: bool | None
+    paths: list[str], files: Files, config: Config, read: Reader, join: bool | None, in_parallel: bool
 ) -> tuple[Origins, dict[str, TracekitError]]:
     by_format: dict[Sequence[str], dict[str, Path]] = defaultdict(dict)
     for path in paths:
@@ -178,8 +185,9 @@ def _read_logs(
     failed: dict[str, TracekitError] = {}
     for formats, alike in by_format.items():
         about = {subject for path in alike for subject in config.settings(path).subjects}
-        some, errors = Logs(read, formats, join, files.named, about).read_all(alike)
-        logs, failed = logs | some, failed | errors
+        some, errors = Logs(read, formats, join, files.named, about, in_parallel).read_all(alike)
+        logs |= some
+        failed |= errors
     # Settings may declare only some logs of a run complete.
     return {log.declaring(config.settings(*own).complete, None): own for log, own in logs.items()}, failed
 

@@ -13,7 +13,6 @@ from urllib.parse import unquote
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.parquet as pq
 
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed
@@ -94,6 +93,8 @@ def as_file(path: Path) -> Path:
 
 def as_one_file(path: Path, folder: Path, parts: Sequence[Path]) -> MemoryPath:
     """Puts the parts in a folder together. Rows that partitioning has separated are sorted, if a column tells how."""
+    import pyarrow.parquet as pq
+
     tables = [read_table(part) for part in parts]
     files = np.repeat(np.arange(len(parts)), [len(table) for table in tables])
     rows = np.concatenate([np.arange(1, len(table) + 1) for table in tables])

@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any, Protocol
 
 import pyarrow as pa
-import pyarrow.parquet as pq
 
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
@@ -126,6 +125,8 @@ def _read_operations(columns: Mapping[str, Values]) -> Trace:
 
 def _read_own_columns(columns: Mapping[str, Values], formats: Sequence[str]) -> Trace:
     """Reads a table as it would be read from a Parquet file: with a mapping, or else with a draft."""
+    import pyarrow.parquet as pq
+
     table, buffer = pa.table({name: _as_array(values) for name, values in columns.items()}), pa.BufferOutputStream()
     pq.write_table(table, buffer, compression="none")
     file = MemoryPath.of_file(Path("table"), buffer.getvalue().to_pybytes())

@@ -16,7 +16,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64
-from tracekit.base.arrow_functions import MatchSubstringOptions, call_function
+from tracekit.base.arrow_functions import call_function, cast, match_regex
 from tracekit.base.threads import parallel_map, slices
 from tracekit.trace.packed import Expanding, Packed, full_array, in_runs, indices
 
@@ -302,7 +302,7 @@ class ColumnReader:
         encoded = batch if isinstance(batch, pa.DictionaryArray) else call_function("dictionary_encode", [batch])
         self.values[rows] = _fill_nulls(encoded.indices, -1)
         texts = encoded.dictionary
-        texts = texts if texts.type == pa.string() else texts.cast(pa.string())
+        texts = cast(texts, pa.string())
         with self.lock:
             self.encoded_here &= encoded is not batch
             # Within a row group, Parquet's reader extends the dictionary, so the longer one serves both batches.
@@ -485,7 +485,7 @@ def matching(texts: pa.Array, pattern: str) -> Bool:
     """Returns which strings contain a match of an RE2 expression. O(characters)."""
 
     def search(part: slice) -> Bool:
-        return numbers_of(call_function("match_substring_regex", [texts[part]], MatchSubstringOptions(pattern)))
+        return numbers_of(match_regex(texts[part], pattern))
 
     return np.concatenate(parallel_map(search, slices(len(texts))))
 

@@ -92,6 +92,10 @@ class Guess(Statement):
     def __reduce__(self) -> tuple[Any, ...]:
         return Guess, (self.code, self.chosen, self.evidence, self.declare), vars(self.frozen())
 
+    def reduce_with_readings(self) -> tuple[Any, ...]:
+        """Tells `pickle` to keep the alternatives ready to be tried. Pickling fails if one of them cannot travel."""
+        return Guess, (self.code, self.chosen, self.evidence, self.declare), vars(self)
+
     def with_alternatives(self, alternatives: Iterable[Alternative]) -> Guess:
         """The same choice among other readings."""
         return Guess(self.code, self.chosen, self.evidence, self.declare, tuple(alternatives), **self.facts)

@@ -9,10 +9,9 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pyarrow as pa
-import pyarrow.parquet as pq
 
 from tracekit.errors import TracekitError
 from tracekit.trace.accounts import Account, Shape, accounts_from_json
@@ -22,12 +21,16 @@ from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn, 
 from tracekit.trace.guesses import ANY_FIELD
 from tracekit.trace.memory import installed, too_large
 from tracekit.trace.output import write_whole
-from tracekit.trace.row_groups import BATCH, TEXT_BATCH, Reader, SharedFile, members_by_group, read_columns
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, REQUIRED, VERSION, Kind, Type
 from tracekit.trace.storage import RemotePath, as_path
 from tracekit.trace.trace import SetAside, SetAsides, Trace, metadata_of
 from tracekit.trace.vectors import NamedClocks
+
+if TYPE_CHECKING:  # Arrow's Parquet module imports its clients for cloud storage, which text files should not pay for.
+    import pyarrow.parquet as pq
+
+    from tracekit.trace.row_groups import Reader, SharedFile
 
 MAGIC = b"PAR1"
 BYTES_PER_EVENT = 64
@@ -69,6 +72,8 @@ def read_table(path: Path) -> pa.Table:
 def _limit_strings(file: SharedFile, place: str) -> None:
     """Raises TracekitError TK114 unless the strings fit in memory once each row has a copy of its own."""
     import pyarrow.compute as pc
+
+    from tracekit.trace.row_groups import TEXT_BATCH
 
     size, room = 0, installed() // 2
     if (stored := _stored_bytes(file)) > room:
@@ -151,6 +156,8 @@ def _converted(table: pa.Table) -> pa.Table:
 
 
 def _read(file: SharedFile, place: str, columns: Collection[str] | None, progress: Progress | None) -> Trace:
+    from tracekit.trace.row_groups import BATCH
+
     with file:
         if not _has_own_types(file.schema_arrow):
             table = _converted(_whole(file, place))
@@ -232,6 +239,10 @@ def _read_accounts(metadata: dict[str, str]) -> tuple[tuple[Account, ...], SetAs
 
 def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
     """Opens a file. dictionaries: keep strings dictionary-encoded. Raises TracekitError like `read_parquet`."""
+    import pyarrow.parquet as pq
+
+    from tracekit.trace.row_groups import SharedFile
+
     if not path.is_file():
         raise TracekitError("TK101", "the file does not exist", at=str(path))
     with path.open("rb") as stream:
@@ -285,6 +296,8 @@ def _validate_chunks(source: pa.NativeFile, meta: pq.FileMetaData) -> None:
     pyarrow aborts the process when such a chunk is looked at, but reports it properly when it plans a read. So a read
     of everything is planned on a closed file, where it ends before the first byte.
     """
+    import pyarrow.parquet as pq
+
     planner = pq.ParquetFile(source, metadata=meta, pre_buffer=True)
     source.close()
     if any(meta.row_group(group).num_columns != meta.num_columns for group in range(meta.num_row_groups)):
@@ -372,6 +385,8 @@ def _read_columns(
     processes: list[str],
     skipped: list[SetAside],
 ) -> dict[str, AnyColumn]:
+    from tracekit.trace.row_groups import members_by_group, read_columns
+
     rows, schema = file.metadata.num_rows, file.schema_arrow
     members = {name: members_by_group(file, name) for name in names}
     if rows * (BYTES_PER_EVENT + 8 * len(names)) + 4 * sum(map(sum, filter(None, members.values()))) > installed():
@@ -457,6 +472,8 @@ def write_parquet(trace: Trace, path: str | os.PathLike[str]) -> None:
     ------
     TracekitError: TK109 if the file cannot be written.
     """
+    import pyarrow.parquet as pq
+
     how = {"compression": "zstd", "row_group_size": 1 << 20, "write_page_checksum": True}
     write_whole(path, partial(pq.write_table, to_table(trace), **how))
 

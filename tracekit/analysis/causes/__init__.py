@@ -22,7 +22,9 @@ from tracekit.analysis.causes.log_files import LogFiles
 from tracekit.analysis.causes.stored import with_stored_cause
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Violation, WitnessEvent
+from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary.span import SPAN_ID
 
 FAMILIES = ("consistency.", "session.")
 """The checks that judge only what clients saw. The others name the servers' events anyway."""
@@ -30,13 +32,20 @@ FAMILIES = ("consistency.", "session.")
 
 def explain(checks: Sequence[CheckResult], execution: Execution) -> tuple[CheckResult, ...]:
     """Adds causes and the original log lines to the violations of one run's checks."""
+    of_clients = [check for check in checks if check.check.startswith(FAMILIES)]
     if execution.excerpt is not None:
         checks = with_stored_cause(checks, execution.excerpt)
-    elif any(check.violations and check.check.startswith(FAMILIES) for check in checks):
+    elif any(check.violations for check in of_clients) and _shows_servers(execution.trace):
         from tracekit.analysis.causes.search import with_causes  # Other violations do not pay for these imports.
 
-        checks = with_causes(checks, [check for check in checks if check.check.startswith(FAMILIES)], execution)
+        checks = with_causes(checks, of_clients, execution)
     return quote(checks, execution.trace)
+
+
+def _shows_servers(trace: Trace) -> bool:
+    """Whether the run, or the other lines of its files, may say what the servers did."""
+    has_servers = "replica.server" in trace or SPAN_ID in trace or trace.is_kind(Kind.INTERNAL, Kind.RECEIVE).any()
+    return bool(has_servers or LogFiles(trace).with_other_lines())
 
 
 def explained(check: CheckResult, execution: Execution) -> CheckResult:

@@ -13,7 +13,6 @@ from tracekit.analysis.causes.sightings import Evidence
 from tracekit.analysis.causes.story import cause_of
 from tracekit.execution import Execution
 from tracekit.results import CheckResult
-from tracekit.trace.schema import Kind
 from tracekit.vocabulary.span import SPAN_ID
 
 MAX_CAUSES = 30
@@ -24,10 +23,7 @@ def with_causes(
     checks: Sequence[CheckResult], chosen: Sequence[CheckResult], execution: Execution
 ) -> list[CheckResult]:
     """Returns all the checks, with causes for the first violations of the chosen ones."""
-    trace, files = execution.trace, LogFiles(execution.trace)
-    has_servers = "replica.server" in trace or SPAN_ID in trace or trace.is_kind(Kind.INTERNAL, Kind.RECEIVE).any()
-    if not has_servers and not files.with_other_lines():
-        return list(checks)
+    files = LogFiles(execution.trace)
     # Each check gets its first violation explained before any gets its second.
     ranked = [
         ((number > 0, not check.required, number, check.position), violation)

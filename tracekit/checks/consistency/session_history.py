@@ -51,6 +51,10 @@ DISTINCT = "write unique values, which makes the check decidable"
 
 def applies(execution: Execution) -> bool:
     """Whether clients recorded reads and writes, and no model gives them another meaning."""
+    return execution.derive(_has_reads_and_writes)
+
+
+def _has_reads_and_writes(execution: Execution) -> bool:
     f = execution.trace.get("f")
     if f is None or f.texts is None or not (execution.trace.is_kind(Kind.INVOKE, Kind.OK) & f.present).any():
         return False

@@ -10,9 +10,9 @@ from dataclasses import replace
 from enum import Enum, auto
 
 import numpy as np
-import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, factorize, isin, order_by, unique
+from tracekit.base.arrow_functions import match_regex
 from tracekit.base.statements import Assumed, Statement
 from tracekit.formats.accounting import Ledger
 from tracekit.history.models.choice import Choice, choose, recorded_functions
@@ -54,7 +54,7 @@ def find_ellipses(rejects: Ledger, operations: Int64) -> Int64:
     is_other = np.ones(len(rejects.status), np.bool_)
     is_other[operations - rejects.offset] = False
     others = np.flatnonzero(is_other)
-    lines = others[numbers_of(pc.match_substring_regex(rejects.take(others), ELLIPSIS))] + rejects.offset
+    lines = others[numbers_of(match_regex(rejects.take(others), ELLIPSIS))] + rejects.offset
     rejects.ignore(lines)
     return rejects.line_of(lines[(lines > operations.min(initial=NEVER)) & (lines < operations.max(initial=0))])
 
@@ -224,7 +224,7 @@ def _has_old_list(trace: Trace) -> bool:
     f, key, value = (txn.items[name] for name in ("f", "key", "value"))
     if value.texts is None:
         return False
-    is_long = numbers_of(pc.match_substring_regex(value.texts, rf"^\[(?:\d+,){{{OLD_ELEMENTS - 1}}}\d"))
+    is_long = numbers_of(match_regex(value.texts, rf"^\[(?:\d+,){{{OLD_ELEMENTS - 1}}}\d"))
     for step in np.flatnonzero(value.present & is_long[value.values])[:5].tolist():
         appended = value.values[(f.values == f.code("append")) & (key.values == key.values[step])]
         elements = str(value.at(step)).strip("[]").split(",")[:OLD_ELEMENTS]

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference, isin
+from tracekit.base.arrays import Bool, Int64, difference, isin, union
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.excerpt import Excerpt
@@ -170,7 +170,7 @@ def _other_output(rejects: Ledger, operations: Int64) -> Int64:
     )
     first = operations[0] if len(setup) else 0
     last = max(end[0], operations[-1]) if len(end) else np.inf
-    return np.union1d(lines[(lines < first) | (lines > last)], logged)
+    return union(lines[(lines < first) | (lines > last)], logged)
 
 
 def _text_of_line(data: bytes, feeds: Int64, line: int) -> str:

@@ -85,6 +85,8 @@ def log_beside(history: Path) -> Path | None:
 
 def _option(test: str, name: str, short: str = "") -> list[str]:
     """Returns the names that the test's map gives for an option, or else those on its command line."""
+    if not test:
+        return []
     in_map = rf"^ ?[ {{]:{re.escape(name)}\s+(?:#?[\[({{]([^\])}}]*)|(\S+))"
     flags = "|".join(filter(None, (f"--{re.escape(name)}", short)))
     for pattern in (in_map, rf"^lein run .*? (?:{flags})[ =](\S+)"):

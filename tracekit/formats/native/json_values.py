@@ -14,7 +14,6 @@ from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.formats.json_columns import narrow
@@ -346,6 +345,6 @@ def _json_of(batch: Batch) -> pa.Array:
     if batch.type == pa.string():
         encoded = array.dictionary_encode()
         quoted = pa.array([json_text(text) for text in encoded.dictionary.to_pylist()], pa.string())
-        return pc.take(quoted, encoded.indices)
+        return quoted.take(encoded.indices)
     values = (json.dumps(v) if type(v) is float and not math.isfinite(v) else v for v in array.to_pylist())
     return pa.array([None if v is None else json_text(v) for v in values], pa.string())

@@ -294,13 +294,16 @@ def why_none(operations: Operations, draft: str = "") -> tuple[Statement, str]:
 
 def _answers(operations: Operations, model: Model) -> bool:
     """Whether all results have the type that the model returns. For example, appending needs strings."""
-    f, (_, returned, values) = operations.f, coded(operations)
+    f = operations.f
     assert f is not None and f.texts is not None, "calls were recorded"
     answers: Mapping[str, Fits] = {}
     if model.make is not None:
         answers = model.make({option: allowed[0] for option, allowed in model.options.items()}).answers
     elif "append" in f.texts.to_pylist():
         answers = {"read": lambda value: value is None or isinstance(value, str)}
+    if not answers:
+        return True
+    _, returned, values = coded(operations)
     answered = (operations.outcome == Outcome.OK) & f.present
     for code, text in enumerate(f.texts.to_pylist()):
         fits = answers.get(model.canonical(text) or "")
@@ -316,4 +319,4 @@ def recorded_functions(operations: Operations) -> frozenset[str]:
     if column is None or column.texts is None:
         return frozenset()
     counts = np.bincount(column.values[column.present], minlength=len(column.texts))
-    return frozenset(str(column.texts[int(code)].as_py()) for code in np.flatnonzero(counts))
+    return frozenset(str(column.texts[code].as_py()) for code in counts.nonzero()[0].tolist())
