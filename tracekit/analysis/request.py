@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import replace
+from functools import cached_property
 
 from tracekit.analysis.excuses import is_excused
 from tracekit.base import shell
-from tracekit.base.immutable import immutable
+from tracekit.base.immutable import amend, immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.consistency import ladder
@@ -51,12 +52,12 @@ class Request:
         expected = ladder.expected(model, check_names()) if model else None
         return cls(selected, expect and own_name(expect), expected, everything, monitors)
 
-    @property
+    @cached_property
     def named(self) -> frozenset[str]:
         """The checks that ``--check`` selects."""
         return frozenset[str]().union(*self.patterns.values())
 
-    @property
+    @cached_property
     def asked(self) -> frozenset[str]:
         """The checks that are named or expected."""
         return self.named | (self.expected or frozenset())
@@ -82,7 +83,7 @@ class Request:
         for name, result in results.items():
             decides = name in required and (name in self.named or not is_excused(name, result, execution))
             guesses = self.guesses(name, execution) if decides else ()
-            labelled.append(replace(result, check=name, required=decides, rests_on=(*result.rests_on, *guesses)))
+            labelled.append(amend(result, check=name, required=decides, rests_on=(*result.rests_on, *guesses)))
         return labelled
 
     def guesses(self, name: str, execution: Execution) -> tuple[Guess, ...]:

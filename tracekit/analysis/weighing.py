@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from tracekit.base.immutable import immutable
+from tracekit.base.immutable import amend, immutable
 from tracekit.base.statements import Statement, Why, facts_of, has_code
 from tracekit.base.words import count, shorten
 from tracekit.checks.rules.gaps import Gaps
@@ -105,7 +105,7 @@ def require_shown(results: Sequence[CheckResult], execution: Execution) -> list[
     for field, name in CHECK_READING.items():
         if any(reads(check, (field,)) for check in deciding):
             continue
-        result = replace(by_name.get(name, CheckResult(check=name)), required=True, applicable=True)
+        result = amend(by_name[name] if name in by_name else CheckResult(check=name), required=True, applicable=True)
         for doubt in _left_out(result, field, execution.trace):
             result = by_name[name] = _withdraw(result, doubt)
     return list(by_name.values())

@@ -14,6 +14,7 @@ from tracekit.analysis.strength import count_operations
 from tracekit.analysis.weighing import guesses_of_run, require_shown, weigh
 from tracekit.base import shell
 from tracekit.base.arrays import unique
+from tracekit.base.immutable import amend
 from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.base.threads import Task
 from tracekit.base.words import count
@@ -96,7 +97,7 @@ def conclude(
     results = assign_blame(results, execution, execution.trace.run.broken_assumptions)
     return RunResult(
         trace=_summarize(execution.trace, digest),
-        checks=tuple(replace(result, rests_on=frozen(result.rests_on)) for result in results),
+        checks=tuple(amend(result, rests_on=frozen(result.rests_on)) for result in results),
         rests_on=frozen(_rests_on(execution, results)),
         not_checked=not_checked,
         ladder=ladder.summary(results),
@@ -197,7 +198,7 @@ def _run(candidate: Check, execution: Execution, required: bool) -> CheckResult:
             raise
         sentence = "the check ran out of memory" + (f": {error}" if str(error) else "")
         outcome = CheckResult(reasons=(Statement(Why.MEMORY, sentence, exhausted=True),))
-    return replace(outcome, seconds=time.perf_counter() - started)
+    return amend(outcome, seconds=time.perf_counter() - started)
 
 
 def _unusable_columns(candidate: Check, execution: Execution) -> tuple[str, ...]:

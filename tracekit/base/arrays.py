@@ -51,6 +51,9 @@ def isin(values: ArrayLike, among: ArrayLike) -> NDArray[np.bool_]:
         return found
     if values.dtype.kind != "i" or among.dtype.kind != "i":
         return np.isin(values, among)
+    if values.size + len(among) < MANY:
+        among = np.sort(among)
+        return np.asarray(among[among[:-1].searchsorted(values)] == values)
     if int(among.max()) - int(among.min()) < 4 * (values.size + len(among)):
         return np.isin(values, among)  # NumPy uses a lookup table
     distinct, codes = factorize(values.ravel())  # binary search is fast only for sorted queries
@@ -62,8 +65,11 @@ def isin(values: ArrayLike, among: ArrayLike) -> NDArray[np.bool_]:
 def factorize(values: ArrayLike) -> tuple[NDArray[Any], NDArray[np.int64]]:
     """The distinct values, ascending, and each value's index among them. O(n log n), or O(n) if they lie close."""
     values = np.asarray(values)
-    if values.size < MANY or values.ndim != 1 or values.dtype.kind != "i":
+    if values.ndim != 1 or values.dtype.kind != "i":
         return np.unique(values, return_inverse=True)
+    if len(values) < MANY:
+        distinct = unique(values)
+        return distinct, distinct.searchsorted(values).astype(np.int64, copy=False)
     low, high = int(values.min()), int(values.max())
     if high - low < 4 * len(values):
         offsets, used = np.subtract(values, low, dtype=np.int64), np.zeros(high - low + 1, np.bool_)

@@ -16,20 +16,25 @@ T = TypeVar("T")
 @dataclass_transform(frozen_default=True, eq_default=False, field_specifiers=(field,))
 def immutable(cls: type[T]) -> type[T]:
     """As ``@dataclass(frozen=True, eq=False)``, without ``__post_init__``: an object equals only itself."""
+    cls.__doc__ = cls.__doc__ or cls.__name__  # `dataclass` would make one up from the signature, which is slow.
     made: Any = dataclass(cls, init=False, repr=False, eq=False)
     assert not hasattr(cls, "__post_init__"), "it would not be called"
     names = {f.name: f for f in fields(made)}
     defaults = {name: f.default for name, f in names.items() if f.default is not MISSING}
     factories = {name: f.default_factory for name, f in names.items() if f.default_factory is not MISSING}
+    all_names = frozenset(names)
 
     def init(self: Any, /, *positional: Any, **named: Any) -> None:
-        given = dict(zip(names, positional, strict=False), **named)
-        values = defaults | given
-        for name in factories.keys() - given.keys():
-            values[name] = factories[name]()
-        if values.keys() != names.keys() or len(given) != len(positional) + len(named):
+        given = dict(zip(names, positional, strict=False), **named) if positional else named
+        values = self.__dict__
+        values |= defaults
+        values |= given
+        for name in factories:
+            if name not in given:
+                values[name] = factories[name]()
+        is_each_given_once = len(given) == len(positional) + len(named)
+        if len(values) != len(names) or not is_each_given_once or not all_names.issuperset(named):
             raise TypeError(f"{cls.__name__} takes {', '.join(names)}; got {len(positional)} values and {list(named)}")
-        self.__dict__.update(values)
 
     made.__init__, made.__setattr__, made.__delattr__ = init, _refuse, _refuse
     if "__repr__" not in vars(cls):
@@ -44,6 +49,17 @@ def immutable_value(cls: type[T]) -> type[T]:
     made.__eq__ = lambda self, other: _values(self) == _values(other) if type(other) is type(self) else NotImplemented
     made.__hash__ = lambda self: hash(_values(self))
     return cls
+
+
+def amend(value: T, /, **changes: Any) -> T:
+    """As `dataclasses.replace`, but many times faster, because it copies the fields instead of calling ``__init__``.
+
+    It suits only classes without ``__post_init__``, descriptors or cached properties.
+    """
+    assert changes.keys() <= vars(value).keys(), "these are fields"
+    copy = object.__new__(type(value))
+    vars(copy).update(vars(value), **changes)
+    return copy
 
 
 def _values(self: Any) -> tuple[Any, ...]:

@@ -174,6 +174,8 @@ class _Lines:
 
     def advance(self, what: str, done: int, total: int) -> None:
         now = time.monotonic()
+        if not what:
+            return
         if not done:
             self.started = now
         elif done < total and now - self.printed >= PROGRESS_LINE_S:

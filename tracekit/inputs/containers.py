@@ -81,10 +81,10 @@ def opened(path: Path) -> Path:
     if not path.is_file():
         return path
     with open_binary(path) as stream:
-        start = stream.read(512)
+        start, is_seekable = stream.read(512), stream.seekable()
     if re.match(TAR, start) or (re.match(ZIP, start) and not _is_office(path, start)):
         return MemoryPath.of_folder(path, _read_archive(path, is_tar=not start.startswith(b"PK")))
-    return _seekable(path)
+    return path if is_seekable else _seekable(path)
 
 
 def _is_office(path: Path, start: bytes) -> bool:

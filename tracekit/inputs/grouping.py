@@ -44,17 +44,21 @@ def group_into_runs(logs: Sequence[Trace], *, mapped: bool = False) -> list[list
             return True
         return anonymous[one] and anonymous[other] and _are_contemporary(logs[one], logs[other])
 
-    def fits(log: int, group: list[int]) -> bool:
-        if any(recorded[log] & recorded[member] for member in group):
-            return False
-        return any(are_related(log, member) for member in group)
-
-    groups: list[list[int]] = []
-    for log in range(len(logs)):
-        related = [group for group in groups if fits(log, group)]
-        groups = [group for group in groups if group not in related]
-        groups.append(sorted([log, *(member for group in related for member in group)]))
-    return [[logs[member] for member in group] for group in sorted(groups)]
+    # Many runs of one test record the same processes. Groups are filed by these, so that they are ruled out together.
+    groups: dict[frozenset[str], list[list[int]]] = {}
+    for log, own in enumerate(recorded):
+        joined, processes = [log], own
+        for theirs in [theirs for theirs in groups if own.isdisjoint(theirs)]:
+            for group in list(groups[theirs]):
+                if any(are_related(log, member) for member in group):
+                    groups[theirs].remove(group)
+                    joined += group
+                    processes |= theirs
+            if not groups[theirs]:
+                del groups[theirs]
+        groups.setdefault(processes, []).append(sorted(joined))
+    in_order = sorted(group for alike in groups.values() for group in alike)
+    return [[logs[member] for member in group] for group in in_order]
 
 
 def split_by_folder(files: Mapping[Trace, str], depth: int = 0) -> Iterator[list[Trace]]:

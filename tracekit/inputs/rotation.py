@@ -210,8 +210,11 @@ def continued(files: Mapping[str, Path], logs: Mapping[str, Trace]) -> Iterator[
     of_servers = {format.name for format in FORMATS if format.scattered}
     by_server = defaultdict(list)
     for path, log in logs.items():
-        readers, names = {account.reader for account in log.accounts}, list(first_seqs(log))
-        if len(names) == len(readers) == 1 and readers <= of_servers and (times := time_range(log)):
+        readers = {account.reader for account in log.accounts}
+        if len(readers) != 1 or not readers <= of_servers:
+            continue
+        names = list(first_seqs(log))
+        if len(names) == 1 and (times := time_range(log)):
             by_server[files[path].parent, *readers, *names].append((times, path))
     for parts in map(sorted, by_server.values()):
         if len(parts) > 1 and all(0 <= start - end < HOUR for ((_, end), _), ((start, _), _) in pairwise(parts)):

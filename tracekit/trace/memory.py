@@ -5,8 +5,10 @@ from __future__ import annotations
 import errno
 import os
 import sys
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from functools import lru_cache
 from pathlib import Path
 
 from tracekit.errors import TracekitError
@@ -31,6 +33,12 @@ _keeps_freed = False
 
 def installed() -> int:
     """Returns the memory of the machine or container in bytes, or `sys.maxsize` if the system does not say."""
+    return _installed(tuple(CONTAINER), OWN_GROUP, int(time.monotonic()))
+
+
+@lru_cache(maxsize=1)
+def _installed(container: tuple[Path, ...], own_group: Path, second: int) -> int:
+    """Every small run asks several times, and a limit seldom changes. So the files are read once a second."""
     limits = [sys.maxsize]
     if sys.platform == "win32":
         import ctypes
@@ -40,19 +48,19 @@ def installed() -> int:
             limits.append(status[1])
     elif "SC_PHYS_PAGES" in getattr(os, "sysconf_names", ()):
         limits.append(os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"))
-    for path in (*CONTAINER, *_limits_of_groups()):
+    for path in (*container, *_limits_of_groups(container[0], own_group)):
         with suppress(OSError, ValueError):  # the file says "max" if there is no limit
             limits.append(int(path.read_bytes()))
     return min(limits)
 
 
-def _limits_of_groups() -> list[Path]:
+def _limits_of_groups(top: Path, own_group: Path) -> list[Path]:
     """The files with the limits that systemd or a batch system may have set for this process."""
     with suppress(OSError):
-        for line in os.fsdecode(OWN_GROUP.read_bytes()).splitlines():
+        for line in os.fsdecode(own_group.read_bytes()).splitlines():
             if line.startswith("0::/"):
                 group = Path(line.removeprefix("0::/"))
-                return [CONTAINER[0].parent / folder / CONTAINER[0].name for folder in (group, *group.parents)]
+                return [top.parent / folder / top.name for folder in (group, *group.parents)]
     return []
 
 

@@ -20,6 +20,7 @@ from dataclasses import replace
 
 from tracekit.analysis.causes.log_files import LogFiles
 from tracekit.analysis.causes.stored import with_stored_cause
+from tracekit.base.immutable import amend
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Violation, WitnessEvent
 from tracekit.trace.schema import Kind
@@ -67,7 +68,7 @@ def quote(checks: Sequence[CheckResult], trace: Trace) -> tuple[CheckResult, ...
         return replace(one, events=with_lines(one.events), cause=cause)
 
     return tuple(
-        replace(check, violations=tuple(map(quoted, check.violations)), suspected=tuple(map(quoted, check.suspected)))
+        amend(check, violations=tuple(map(quoted, check.violations)), suspected=tuple(map(quoted, check.suspected)))
         for check in checks
     )
 

@@ -47,7 +47,7 @@ def seconds(name: str, execution: Execution) -> float:
         return 0.0
     count = len(execution.operations)
     an_operation, an_operation_and_client = COSTS[name]
-    return count * (an_operation + an_operation_and_client * _clients(execution)) / 1e6
+    return count * (an_operation + an_operation_and_client * execution.derive(_clients)) / 1e6
 
 
 def _clients(execution: Execution) -> int:

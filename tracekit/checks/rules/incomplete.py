@@ -68,9 +68,8 @@ def why_incomplete(execution: Execution, scope: Scope) -> tuple[Statement, ...]:
     """
     reasons: dict[str, Statement] = {}
     for run in dict.fromkeys((whole_run(execution), execution)):
-        for expected, field in scope.expectations():
-            rows = run.derive(IncompleteEvents).lacking(expected, field)
-            rows = _in_scope(run, scope, rows)
+        for field, lacking in run.derive(IncompleteEvents).of_scope(scope):
+            rows = _in_scope(run, scope, lacking)
             if len(rows) and field not in reasons:
                 reasons[field] = describe_missing(run, field, int(rows[0]))
     return tuple(reasons.values())
@@ -105,6 +104,14 @@ class IncompleteEvents:
     def __init__(self, execution: Execution) -> None:
         self.trace = execution.trace
         self._lacking: dict[tuple[Expected, str], Int64] = {}
+        self._of_scope: dict[Scope, list[tuple[str, Int64]]] = {}
+
+    def of_scope(self, scope: Scope) -> list[tuple[str, Int64]]:
+        """Each field of a scope that some events lack, with their rows. Many checks share a scope."""
+        if scope not in self._of_scope:
+            fields = [(field, self.lacking(expected, field)) for expected, field in scope.expectations()]
+            self._of_scope[scope] = [(field, rows) for field, rows in fields if len(rows)]
+        return self._of_scope[scope]
 
     def lacking(self, expected: Expected, field: str) -> Int64:
         """The rows of the events that must have a field and do not, in ascending order. O(n), once."""

@@ -269,8 +269,9 @@ def unknown_functions(operations: Operations) -> frozenset[str]:
     return recorded_functions(operations) - _known_functions()
 
 
-def _known_functions() -> set[str]:
-    return {name for model in MODELS.values() for name in model.functions or ()}
+@cache
+def _known_functions() -> frozenset[str]:
+    return frozenset(name for model in MODELS.values() for name in model.functions or ())
 
 
 def why_none(operations: Operations, draft: str = "") -> tuple[Statement, str]:

@@ -116,6 +116,8 @@ class CheckedRun:
     @cached_property
     def remaining(self) -> RunResult:
         """The result without accepted violations. What their checks left undecided stays undecided."""
+        if not self.accepted:
+            return self.result
         checks = (
             replace(check, violations=(), violations_total=0) if check.check in self.accepted else check
             for check in self.result.checks
@@ -123,7 +125,7 @@ class CheckedRun:
         )
         return replace(self.result, checks=tuple(checks))
 
-    @property
+    @cached_property
     def status(self) -> Status:
         """The verdict, or ACCEPTED if every violation is known."""
         fails = any(check.verdict in (Verdict.VIOLATED, Verdict.UNKNOWN) for check in self.remaining.required)
