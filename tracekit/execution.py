@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from tracekit.base.immutable import public_value
 from tracekit.base.statements import Link, Statement, Why, code_of
 from tracekit.history.empty_columns import drop_empty_columns
 from tracekit.history.models.jepsen import workload_named
@@ -45,7 +46,7 @@ def transient(function: F) -> F:
     return function
 
 
-@dataclass(frozen=True)
+@public_value
 class Options:
     """The caller's settings for an analysis.
 

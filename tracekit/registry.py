@@ -29,7 +29,14 @@ __all__ = [
     "monitor_checks", "select_checks",
 ]  # fmt: skip
 
-IMPORTED_ON_USE = ("tracekit.checks.rules.", "tracekit.checks.isolation.")
+IMPORTED_ON_USE = (
+    "tracekit.checks.rules.",
+    "tracekit.checks.isolation.",
+    "tracekit.checks.consistency.causal.",
+    "tracekit.checks.consistency.sessions.",
+    "tracekit.checks.consistency.linearizability.containers.",
+    "tracekit.checks.consistency.linearizability.repeated.",
+)
 """The packages that are not scanned for checks. Most runs need few of their modules."""
 
 

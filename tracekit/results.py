@@ -6,12 +6,12 @@ The JSON form is part of a contract, ``tracekit.result/1``; its schema ships as 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from enum import StrEnum
 from typing import Any
 
 from tracekit.base.field_order import rejects_old_order
-from tracekit.base.immutable import immutable_value
+from tracekit.base.immutable import immutable_value, public_value
 from tracekit.base.statements import Link, code_of, facts_of
 
 
@@ -96,7 +96,7 @@ class Cause:
     unmapped: tuple[Mapping[str, Any], ...] = field(default=(), compare=False, repr=False)
 
 
-@dataclass(frozen=True)
+@public_value
 class Violation:
     """One violation of a property.
 
@@ -182,7 +182,7 @@ def _tie(edge: Edge, number: int | None, adjacent: bool) -> str:
 
 
 @rejects_old_order(suspected=bool)
-@dataclass(frozen=True)
+@public_value
 class CheckResult:
     """What one check found. The analysis fills in `check`, `required` and `seconds`.
 

@@ -6,11 +6,11 @@ The JSON form is a contract, ``tracekit.result/1``; its schema ships as ``tracek
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, field, replace
 from typing import Any
 
 from tracekit.analysis.strength import OperationCount, RuleCount, count_rules
-from tracekit.base.immutable import immutable_value
+from tracekit.base.immutable import immutable_value, public_value
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict, Violation, codes_json
@@ -85,7 +85,7 @@ class Cutting:
         return vars(self) | {"checks": list(self.checks)}
 
 
-@dataclass(frozen=True)
+@public_value
 class RunResult:
     """The outcome of one analysis of one trace. `tracekit.Result` adds ways to display it."""
 

@@ -2,7 +2,7 @@
 
 The standard library writes and compiles four to six methods for each class. A small analysis needs a hundred
 classes, so that would add noticeably to its time. These classes share their methods instead; `dataclasses.field`,
-`fields` and `replace` work as ever. Classes that users construct keep ``@dataclass``, whose signature `help` shows.
+`fields` and `replace` work as ever. Classes that users construct are a `public_value`.
 """
 
 from __future__ import annotations
@@ -45,9 +45,27 @@ def immutable(cls: type[T]) -> type[T]:
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
 def immutable_value(cls: type[T]) -> type[T]:
     """As ``@dataclass(frozen=True)``: objects with equal fields are equal."""
-    made: Any = immutable(cls)
-    made.__eq__ = lambda self, other: _values(self) == _values(other) if type(other) is type(self) else NotImplemented
-    made.__hash__ = lambda self: hash(_values(self))
+    return _with_equality(immutable(cls))
+
+
+@dataclass_transform(frozen_default=True, field_specifiers=(field,))
+def public_value(cls: type[T]) -> type[T]:
+    """As `immutable_value`, but with a compiled ``__init__``, whose signature `help` shows. Users may subclass it."""
+    made: Any = dataclass(cls, frozen=True, repr=False, eq=False)
+    if "__repr__" not in vars(cls):
+        made.__repr__ = _repr
+    return _with_equality(cls)
+
+
+def _with_equality(cls: type[T]) -> type[T]:
+    made: Any = cls
+    compared = [f.name for f in fields(made) if f.compare]
+
+    def values(self: Any) -> tuple[Any, ...]:
+        return tuple(map(self.__getattribute__, compared))
+
+    made.__eq__ = lambda self, other: values(self) == values(other) if type(other) is type(self) else NotImplemented
+    made.__hash__ = lambda self: hash(values(self))
     return cls
 
 
@@ -60,10 +78,6 @@ def amend(value: T, /, **changes: Any) -> T:
     copy = object.__new__(type(value))
     vars(copy).update(vars(value), **changes)
     return copy
-
-
-def _values(self: Any) -> tuple[Any, ...]:
-    return tuple(getattr(self, f.name) for f in fields(self) if f.compare)
 
 
 def _repr(self: Any) -> str:

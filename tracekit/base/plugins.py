@@ -76,8 +76,8 @@ def _may_offer(folder: Path, group: str) -> bool:
         return os.path.isfile(folder)  # noqa: PTH113  (an archive; unlike Path.is_file, this never raises)
     for entry in entries:
         if entry.name.lower().endswith(("dist-info", "egg-info")):
-            with suppress(OSError):
-                if group.encode() in Path(entry.path, "entry_points.txt").read_bytes():
+            with suppress(OSError), open(f"{entry.path}/entry_points.txt", "rb", 0) as file:  # noqa: PTH123  (faster)
+                if group.encode() in file.read():
                     return True
     return False
 

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import field
 from pathlib import Path
 
+from tracekit.base.immutable import public_value
 from tracekit.trace.trace import Trace
 
 
-@dataclass(frozen=True)
+@public_value
 class Format:
     """A file format that holds executions. A reader's module defines it as ``FORMAT``, or several as ``FORMATS``.
 

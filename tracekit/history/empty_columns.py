@@ -51,7 +51,9 @@ def _empty_columns(trace: Trace) -> set[str]:
 
 
 def _records_nothing(trace: Trace, name: str) -> bool:
-    column, vocabulary = trace.columns[name], vocabularies().get(name.partition(".")[0])
+    column = trace.columns[name]
+    domain, dot, _ = name.partition(".")
+    vocabulary = vocabularies().get(domain) if dot else None
     if vocabulary is not None and name in vocabulary.empty_means_none:
         return not column.present.any()
     # Values are JSON, and "" may really be written and read. It is a filler if even the invocation of a read has it.

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import field, fields, replace
 from fnmatch import fnmatchcase
 from typing import Any
 
 from tracekit.base.field_order import rejects_old_order
+from tracekit.base.immutable import public_value
 from tracekit.base.nesting import NestingError, parse_shallow
 from tracekit.errors import TracekitError
 
@@ -27,7 +28,7 @@ def names_check(claim: str, check: str) -> bool:
 
 
 @rejects_old_order(byzantine=type(None), claims=str, undecidable=Mapping)
-@dataclass(frozen=True)
+@public_value
 class Run:
     """Declared facts about a run. All are optional, and nothing undeclared is assumed silently.
 

@@ -9,6 +9,7 @@ Start with the files that all models share:
    differ, and `caveats` says what would explain a violation. `initial` guesses initial values, and `examined` says why
    nothing could have failed.
 5. `session_history`: each client's reads and writes in program order, with the write that each read saw.
+   `session_checks` declares the checks that use it.
 6. `ladder`: which model implies which. `effort`: how long each check is expected to take.
 
 `linearizability/` judges one key at a time. Read its `check`, then `methods`, which picks the first of these that

@@ -8,12 +8,12 @@ our checks decide.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import replace
 from functools import cache
 
 import numpy as np
 
 from tracekit.base.arrays import order_by
+from tracekit.base.immutable import amend
 from tracekit.base.words import count
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution
@@ -164,7 +164,7 @@ def follows(name: str, earlier: Mapping[str, CheckResult], names: frozenset[str]
         if name in implied(other) and result.verdict is Verdict.HOLDS:
             return CheckResult(examined=result.examined, implied_by=other, method=f"implied by {other}")
         if other in implied(name) and result.verdict is Verdict.VIOLATED:
-            return replace(
+            return amend(
                 result,
                 implied_by=other,
                 method=f"implied by {other}",

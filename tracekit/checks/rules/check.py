@@ -5,8 +5,9 @@ from __future__ import annotations
 import inspect
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 
+from tracekit.base.immutable import public_value
 from tracekit.base.pages import Page, pages
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult
@@ -14,7 +15,7 @@ from tracekit.results import CheckResult
 CheckFunction = Callable[[Execution, Options], CheckResult]
 
 
-@dataclass(frozen=True)
+@public_value
 class Check:
     """A property that can be decided for an execution.
 

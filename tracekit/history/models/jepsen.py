@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 
+from tracekit.base.immutable import public_value
 from tracekit.base.usercode import names_file
 from tracekit.history.models.model import Model
 
 
-@dataclass(frozen=True)
+@public_value
 class Workload(Model):
     """A name for a model with its options (`means`) and for the required check (`promises`)."""
 

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping
-from dataclasses import KW_ONLY, dataclass, field
+from dataclasses import KW_ONLY, field
 from typing import Any, Final
 
+from tracekit.base.immutable import public_value
 from tracekit.history.models.values import shown
 
 
@@ -32,7 +33,7 @@ class Unknown:
 UNKNOWN: Final = Unknown()
 
 
-@dataclass(frozen=True)
+@public_value
 class Refused:
     """What a step function returns if the object would have responded differently. The witness shows the reason."""
 
@@ -47,7 +48,7 @@ Fits = Callable[[Any], bool]
 """Tests whether a value has the right type for a call."""
 
 
-@dataclass(frozen=True)
+@public_value
 class Specification:
     """The behavior of an arbitrary object.
 
@@ -98,7 +99,7 @@ class Specification:
     needs_two: bool = False
 
 
-@dataclass(frozen=True)
+@public_value
 class Model:
     """A named sequential specification.
 

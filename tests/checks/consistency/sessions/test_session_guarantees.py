@@ -13,7 +13,7 @@ from tests.checks.consistency.programs import program, programs, trace_of
 from tests.oracle.causal import Op, Program
 from tests.oracle.sessions import MR, MW, RYW, WFR, satisfiable
 from tests.strategies import examples
-from tracekit.checks.consistency.sessions.checks import (
+from tracekit.checks.consistency.session_checks import (
     monotonic_reads,
     monotonic_writes,
     read_your_writes,

@@ -36,7 +36,7 @@ from tracekit.checks.consistency.causal.views import Views
 from tracekit.checks.consistency.causal.witness import WitnessBuilder
 from tracekit.checks.consistency.findings import MAX_CERTIFIED
 from tracekit.checks.consistency.history import READS_FROM
-from tracekit.checks.consistency.session_history import SessionFindings, SessionHistory, session_check
+from tracekit.checks.consistency.session_history import SessionFindings, SessionHistory
 from tracekit.execution import STEPS_PER_SECOND, Budget, Execution, Options
 from tracekit.results import Violation
 
@@ -48,7 +48,6 @@ NO_SATURATION = {"rounds": 0}
 """The facts of a check of views that a shortcut has decided. JSON results keep the key at every size."""
 
 
-@session_check("consistency.causal", "causal order and overwritten reads (bad patterns of CC)")
 def causal(history: SessionHistory, options: Options) -> SessionFindings:
     """Each read is consistent with all the operations that causally precede it."""
 
@@ -59,7 +58,6 @@ def causal(history: SessionHistory, options: Options) -> SessionFindings:
     return _try_one_order(history, "causal-order") or _check_causal_order(history, nothing_more)
 
 
-@session_check("consistency.causal-convergence", "causal order and conflicts (bad patterns of CCv)")
 def convergence(history: SessionHistory, options: Options) -> SessionFindings:
     """The history is causally consistent, and all clients order conflicting writes the same way."""
 
@@ -76,7 +74,6 @@ def convergence(history: SessionHistory, options: Options) -> SessionFindings:
     return _try_one_order(history, "arbitration") or _check_causal_order(history, conflicts)
 
 
-@session_check("consistency.causal-memory", "saturation at each session's last operation (bad patterns of CM)")
 def memory(history: SessionHistory, options: Options) -> SessionFindings:
     """The history is causally consistent, and one order of the writes explains all of a client's reads."""
 
@@ -93,7 +90,6 @@ def memory(history: SessionHistory, options: Options) -> SessionFindings:
     return _check_causal_order(history, views_of)
 
 
-@session_check("consistency.pram", "saturation of each session's own view")
 def pram(history: SessionHistory, options: Options) -> SessionFindings:
     """Every client sees each other client's writes in the order in which they were issued."""
     if history.execution.derive(has_one_order):

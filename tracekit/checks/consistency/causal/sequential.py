@@ -20,7 +20,6 @@ from tracekit.checks.consistency.session_history import (
     MAX_LISTED,
     SessionFindings,
     SessionHistory,
-    session_check,
 )
 from tracekit.execution import Budget, Options
 from tracekit.results import Violation
@@ -29,7 +28,6 @@ MAX_SHOWN = 5
 """The number of operations that a sentence names."""
 
 
-@session_check("consistency.sequential", "ordering constraints", search=True, repeated=True)
 def sequential(history: SessionHistory, options: Options) -> SessionFindings:
     """One order of all operations preserves each client's program order and explains every read."""
     if len(history.thin_air()):

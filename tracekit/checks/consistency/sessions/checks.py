@@ -9,7 +9,7 @@ import numpy as np
 
 from tracekit.base.arrays import Int32, inverse_permutation, order_by
 from tracekit.checks.consistency.causal.certificate import omission, topological_sort
-from tracekit.checks.consistency.session_history import SessionFindings, SessionHistory, session_check, session_history
+from tracekit.checks.consistency.session_history import SessionFindings, SessionHistory, session_history
 from tracekit.checks.consistency.sessions.order import (
     Axiom,
     Constraints,
@@ -24,7 +24,6 @@ from tracekit.checks.consistency.sessions.witness import cycle_of_writes, initia
 from tracekit.execution import Execution, Options
 from tracekit.results import Violation
 
-METHOD = "constraints on one order of all writes"
 OWN_ORDER = "monotonic-writes"
 
 NEEDED = {
@@ -36,25 +35,21 @@ NEEDED = {
 """What a history lacks if it cannot break a guarantee."""
 
 
-@session_check("session.read-your-writes", METHOD)
 def read_your_writes(history: SessionHistory, options: Options) -> SessionFindings:
     """A client's reads reflect its own earlier writes."""
     return _judge(history, (Axiom.READ_YOUR_WRITES,), Axiom.MONOTONIC_WRITES, OWN_ORDER)
 
 
-@session_check("session.monotonic-reads", METHOD)
 def monotonic_reads(history: SessionHistory, options: Options) -> SessionFindings:
     """A client's later reads of a key never return an older value than its earlier reads."""
     return _judge(history, (Axiom.MONOTONIC_READS,), Axiom.MONOTONIC_WRITES, OWN_ORDER)
 
 
-@session_check("session.monotonic-writes", METHOD)
 def monotonic_writes(history: SessionHistory, options: Options) -> SessionFindings:
     """Clients with monotonic reads see each client's writes in the order in which they were issued."""
     return _judge(history, (Axiom.MONOTONIC_READS, Axiom.MONOTONIC_WRITES))
 
 
-@session_check("session.writes-follow-reads", METHOD)
 def writes_follow_reads(history: SessionHistory, options: Options) -> SessionFindings:
     """A write is ordered after every write that its client had read."""
     return _judge(history, (Axiom.WRITES_FOLLOW_READS,), Axiom.MONOTONIC_READS, "monotonic-reads")
