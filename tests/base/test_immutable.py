@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tracekit.base.immutable import immutable, immutable_value
+from tracekit.base.immutable import amend, immutable, immutable_value, public_value
 
 
 def votes(decorator: Any) -> Any:
@@ -26,7 +26,9 @@ def votes(decorator: Any) -> Any:
     return Vote
 
 
-ALL = pytest.mark.parametrize("vote", [votes(made) for made in (immutable, immutable_value, dataclass(frozen=True))])
+ALL = pytest.mark.parametrize(
+    "vote", [votes(made) for made in (immutable, immutable_value, public_value, dataclass(frozen=True))]
+)
 
 
 @ALL
@@ -40,13 +42,21 @@ def test_fields(vote: Any) -> None:
 
 
 @ALL
+def test_amending_equals_replacing(vote: Any) -> None:
+    original = vote(4)
+    assert vars(amend(original, term=2)) == vars(replace(original, term=2)) and original.term == 1
+
+
+@ALL
 @pytest.mark.parametrize(("positional", "named"), [((), {}), ((1, 2, 3, 4), {}), ((1,), {"at": 1}), ((1,), {"x": 1})])
 def test_wrong_arguments(vote: Any, positional: tuple[int, ...], named: dict[str, int]) -> None:
     with pytest.raises(TypeError):
         vote(*positional, **named)
 
 
-@pytest.mark.parametrize(("decorator", "distinct"), [(immutable, 3), (immutable_value, 2), (dataclass(frozen=True), 2)])
+@pytest.mark.parametrize(
+    ("decorator", "distinct"), [(immutable, 3), (immutable_value, 2), (public_value, 2), (dataclass(frozen=True), 2)]
+)
 def test_equality(decorator: Any, distinct: int) -> None:
     vote = votes(decorator)
     assert len({vote(1, 2, ()), vote(1, 2, ["noted"]), vote(1, 3, ())}) == distinct and vote(1) != votes(decorator)(1)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase
+from functools import lru_cache
 
 import numpy as np
 
@@ -47,8 +48,13 @@ class Scope:
         own = vocabulary.expectations() if vocabulary else ()
         for expected in (*own, *OF_EVERY_DOMAIN):
             for field in expected.fields:
-                if any(fnmatchcase(field, glob) for glob in ("name", *self.reads)):
+                if _is_read(field, self.reads):
                     yield expected, field
+
+
+@lru_cache(maxsize=4096)
+def _is_read(field: str, globs: tuple[str, ...]) -> bool:
+    return field == "name" or any(fnmatchcase(field, glob) for glob in globs)
 
 
 def account_for_events(execution: Execution, scope: Scope, result: CheckResult) -> CheckResult:
