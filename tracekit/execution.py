@@ -26,9 +26,9 @@ from tracekit.results import CheckResult, Edge, WitnessEvent
 from tracekit.trace.assemble import describe as describe_column
 from tracekit.trace.assemble import fits
 from tracekit.trace.excerpt import Mark, mark_of
-from tracekit.trace.schema import FIELD, Kind
+from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-from tracekit.vocabulary import describe, domain_fields
+from tracekit.vocabulary import describe, find_field
 
 if TYPE_CHECKING:
     from tracekit.base.arrays import Bool
@@ -247,7 +247,7 @@ class Execution:
     def unusable(self, name: str) -> str:
         """Why a column cannot be read, because it is missing or has the wrong type; empty if it can."""
         column = self.trace.columns.get(name)
-        field = FIELD.get(name) or domain_fields().get(name)
+        field = find_field(name)
         if column is None:
             return Statement(Why.FIELD_MISSING, f"{name} is not recorded")
         if field is not None and not fits(column, field.type):

@@ -12,7 +12,7 @@ from tracekit.history.sessions import READS
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-from tracekit.vocabulary import vocabularies
+from tracekit.vocabulary import find_vocabulary
 
 
 def drop_empty_columns(trace: Trace) -> Trace:
@@ -53,7 +53,7 @@ def _empty_columns(trace: Trace) -> set[str]:
 def _records_nothing(trace: Trace, name: str) -> bool:
     column = trace.columns[name]
     domain, dot, _ = name.partition(".")
-    vocabulary = vocabularies().get(domain) if dot else None
+    vocabulary = find_vocabulary(domain) if dot else None
     if vocabulary is not None and name in vocabulary.empty_means_none:
         return not column.present.any()
     # Values are JSON, and "" may really be written and read. It is a filler if even the invocation of a read has it.

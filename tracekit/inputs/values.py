@@ -31,7 +31,7 @@ from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.schema import FIELD, Kind, Type
 from tracekit.trace.steps import micro_operation
 from tracekit.trace.trace import Trace
-from tracekit.vocabulary import domain_fields
+from tracekit.vocabulary import domain_fields, find_field
 
 
 class Table(Protocol):
@@ -165,7 +165,7 @@ def _from_pandas(series: Any) -> Values:
 
 def _as_field(name: str, values: Values) -> pa.Array:
     """A column of events in the type that the schema gives it. pandas turns integers with gaps into floats."""
-    field = FIELD.get(name) or domain_fields().get(name)
+    field = find_field(name)
     wanted = field.type if field else None
     try:
         if isinstance(values, list):

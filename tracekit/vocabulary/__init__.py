@@ -8,17 +8,44 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from tracekit.trace.schema import Field
+from tracekit.trace.schema import FIELD, Field
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.history import describe_step
 
 
 @cache
 def vocabularies() -> dict[str, Vocabulary]:
-    """Returns every domain by its prefix."""
-    modules = [importlib.import_module(f"{__name__}.{info.name}") for info in pkgutil.iter_modules(__path__)]
-    domains: list[Vocabulary] = [module.VOCABULARY for module in modules if hasattr(module, "VOCABULARY")]
-    return {v.domain: v for v in domains}
+    """Returns every domain by its prefix. This imports all of them: see `find_vocabulary` and `find_field`."""
+    return {name: vocabulary for name in _modules() if (vocabulary := find_vocabulary(name))}
+
+
+def find_vocabulary(domain: str) -> Vocabulary | None:
+    """Returns the domain with this prefix, which is also the name of its module."""
+    return _import_vocabulary(domain) if domain in _modules() else None
+
+
+def find_field(name: str) -> Field | None:
+    """Returns the schema's or a domain's field with this full name."""
+    domain, dot, _ = name.partition(".")
+    if not dot:
+        return FIELD.get(name)
+    return _fields_of(domain).get(name) if domain in _modules() else None
+
+
+@cache
+def _modules() -> tuple[str, ...]:
+    return tuple(info.name for info in pkgutil.iter_modules(__path__))
+
+
+@cache
+def _import_vocabulary(module: str) -> Vocabulary | None:
+    return getattr(importlib.import_module(f"{__name__}.{module}"), "VOCABULARY", None)
+
+
+@cache
+def _fields_of(domain: str) -> dict[str, Field]:
+    vocabulary = _import_vocabulary(domain)
+    return {field.name: field for field in vocabulary.fields} if vocabulary else {}
 
 
 @cache
@@ -35,7 +62,7 @@ def describe(fields: Mapping[str, Any], kind: str) -> str:
 def summarize(fields: Mapping[str, Any], kind: str) -> str:
     """Does what `describe` does, but returns an empty string for an internal event about which nothing is known."""
     name = fields.get("name")
-    vocabulary = vocabularies().get(str(name).partition(".")[0]) if name else None
+    vocabulary = find_vocabulary(str(name).partition(".")[0]) if name else None
     if vocabulary is not None:
         return vocabulary.describe(str(name), {**fields, "kind": kind})
     if isinstance(fields.get("txn"), list) and all(isinstance(step, dict) for step in fields["txn"]):

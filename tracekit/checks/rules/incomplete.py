@@ -21,9 +21,9 @@ from tracekit.checks.rules.gaps import whole_run
 from tracekit.execution import Execution
 from tracekit.results import CheckResult
 from tracekit.trace.columns import Column, ListColumn
-from tracekit.trace.schema import Kind, Type
+from tracekit.trace.schema import FIELD, Kind, Type
 from tracekit.trace.trace import Trace
-from tracekit.vocabulary import domain_fields, vocabularies
+from tracekit.vocabulary import domain_fields, find_field, find_vocabulary
 from tracekit.vocabulary.expected import OF_EVERY_DOMAIN, Expected
 
 
@@ -44,7 +44,7 @@ class Scope:
 
     def expectations(self) -> Iterator[tuple[Expected, str]]:
         """Each field that is read, with each statement about who must have it."""
-        vocabulary = vocabularies().get(self.domain)
+        vocabulary = find_vocabulary(self.domain)
         own = vocabulary.expectations() if vocabulary else ()
         for expected in (*own, *OF_EVERY_DOMAIN):
             for field in expected.fields:
@@ -147,7 +147,7 @@ def _has(trace: Trace, field: str) -> Bool:
     column = trace.columns.get(field)
     if column is None:
         return np.zeros(len(trace), np.bool_)
-    declared = domain_fields().get(field)
+    declared = None if field in FIELD else find_field(field)
     is_integer = declared is not None and declared.type is Type.INT
     if is_integer and isinstance(column, Column) and column.texts is None:
         return column.present & (column.values >= 0)

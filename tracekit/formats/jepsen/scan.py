@@ -18,7 +18,6 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int8, Int64
 from tracekit.base.threads import MIN_SLICE, parallel_map, parallel_stream
-from tracekit.formats import edn
 from tracekit.formats.json_columns import BYTES_PER_STEP, JsonColumn, Part, Source, narrow
 from tracekit.formats.pieces import Piece, Text
 from tracekit.history.canonical import json_text
@@ -346,6 +345,8 @@ def _rewrite_unusual(scanned: _Scanned, written: Callable[[str], str]) -> bytes:
 
 
 def _to_plain_form(text: str) -> str:
+    from tracekit.formats import edn  # Most histories never need the complete parser.
+
     try:
         return edn.plain_map(edn.parse(text))
     except edn.EdnError as error:
@@ -359,6 +360,8 @@ def _to_error(text: str) -> str:
 
 def canonical_edn(text: str) -> str | None:
     """Converts one EDN form to canonical JSON, or None for nil. Raises EdnError."""
+    from tracekit.formats import edn
+
     form = edn.parse(text)
     return None if form is None else edn.to_json(form)
 

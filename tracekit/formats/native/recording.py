@@ -56,7 +56,7 @@ from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import FIELD, KINDS, Type
 from tracekit.trace.trace import TORN, Trace
-from tracekit.vocabulary import domain_fields
+from tracekit.vocabulary import domain_fields, find_field
 
 NAME = "tracekit-jsonl"
 EXAMPLE = '{"process":"n1","kind":"send","message":"n1:0","lamport":1,"vclock":{"n1":1}}'
@@ -134,7 +134,7 @@ class _Log:
         pieces = self.text.pieces()
         first = next(pieces)
         dotted = {key.decode() for key in re.findall(rb'"([a-z_]+\.[a-z_]+)":', first.data[:HEAD])}
-        guarded = {*FIELD, *(dotted & domain_fields().keys())}
+        guarded = {*FIELD, *filter(find_field, dotted)}
         split = partial(_split, guarded=guarded, size=self._size(), declared=self._first_declarations(first))
         for piece, events, converted in parallel_stream(split, chain([first], pieces)):
             if events is None:
@@ -356,7 +356,7 @@ def _same_type(one: Want, other: Want) -> bool:
 
 
 def _type(name: str) -> str | None:
-    field = FIELD.get(name) or domain_fields().get(name)
+    field = find_field(name)
     if field is None or field.type in (Type.VECTOR, Type.TRANSACTION):
         return None
     return field.type.value

@@ -51,9 +51,9 @@ from tracekit.formats.text import (
 from tracekit.formats.times import NO_TIME
 from tracekit.trace.assemble import assemble, validate_columns
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, numbers_of
-from tracekit.trace.schema import FIELD, KINDS, Type
+from tracekit.trace.schema import KINDS, Type
 from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, Trace
-from tracekit.vocabulary import domain_fields
+from tracekit.vocabulary import find_field
 
 NAME = "tracekit-csv"
 EXAMPLE = "process,kind,message,lamport\nn1,send,7,1"
@@ -182,7 +182,7 @@ def _read_metadata(cells: Column, lines: Int64, metadata: Metadata) -> None:
 
 
 def _type(name: str) -> Type | None:
-    field = FIELD.get(name) or domain_fields().get(name)
+    field = find_field(name)
     return Type.TEXT if name == CSV_METADATA else None if field is None else field.type
 
 

@@ -17,9 +17,9 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching, numbers_of
-from tracekit.trace.schema import FIELD, Kind, Type
+from tracekit.trace.schema import Kind, Type
 from tracekit.trace.trace import MAY_BE_TORN, Trace
-from tracekit.vocabulary import domain_fields
+from tracekit.vocabulary import find_field
 
 MAX_SORTS = 200
 """Examples are kept of this many sorts of events."""
@@ -29,7 +29,7 @@ SPELLINGS = (r'^"?(?:0|-?[1-9]\d{0,17})"?$', r'^"?-?\d[\d.eE+-]*"?$', r'^"', r"^
 
 def has_fixed_type(name: str) -> bool:
     """Whether a column has the same type whatever its values are."""
-    field = FIELD.get(name) or domain_fields().get(name)
+    field = find_field(name)
     return field is not None and field.type not in (Type.TEXT_OR_INT, Type.TRANSACTION)
 
 
