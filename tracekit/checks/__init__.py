@@ -8,7 +8,7 @@ MESSAGES, CALLS = ("send", "receive"), ("invoke", "ok", "fail", "info")
 IMPORTED_FOR = {
     "atomic_commit": ("commit",),
     "broadcast": ("broadcast",),
-    "cap": CALLS,
+    "cap": ("name",),
     "channel": MESSAGES,
     "clock.hybrid": ("hlc",),
     "clock": ("hlc", "lamport", "vclock"),
