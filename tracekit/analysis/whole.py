@@ -14,6 +14,7 @@ from tracekit.analysis.strength import count_operations
 from tracekit.analysis.weighing import guesses_of_run, require_shown, weigh
 from tracekit.base import shell
 from tracekit.base.arrays import unique
+from tracekit.base.immutable import amend
 from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.base.threads import Task
 from tracekit.base.words import count
@@ -33,6 +34,8 @@ from tracekit.trace.trace import Trace
 from tracekit.version import TOOL
 
 Progress = Callable[[str, int, int], None]
+MIN_HASHED_APART = 50_000
+"""From this many events on, it pays to hash the file in another thread while the checks run."""
 NOT_CHECKED = "not-checked"
 """The name of the only check in the result of a run whose turn never came."""
 
@@ -68,10 +71,11 @@ def analyze(
         trace = read_trace(trace)
     execution = trace if isinstance(trace, Execution) else Execution(trace, options)
     request = Request.of([check] if isinstance(check, str) else check, expect, everything, execution)
-    digest = Task(lambda: execution.trace.digest)  # A large text takes a while to hash.
+    hashing = Task(lambda: execution.trace.digest) if len(execution.trace) >= MIN_HASHED_APART else None
     results, not_checked = _judge(request, execution, progress)
     results = weigh(results, execution, lambda other, only: _judge(request, other, progress, only)[0])
-    result = conclude(request, execution, results, not_checked, digest.result())
+    digest = hashing.result() if hashing else execution.trace.digest
+    result = conclude(request, execution, results, not_checked, digest)
     return replace(result, seconds=time.perf_counter() - started, command=command)
 
 
@@ -93,7 +97,7 @@ def conclude(
     results = assign_blame(results, execution, execution.trace.run.broken_assumptions)
     return RunResult(
         trace=_summarize(execution.trace, digest),
-        checks=tuple(replace(result, rests_on=frozen(result.rests_on)) for result in results),
+        checks=tuple(amend(result, rests_on=frozen(result.rests_on)) for result in results),
         rests_on=frozen(_rests_on(execution, results)),
         not_checked=not_checked,
         ladder=ladder.summary(results),
@@ -194,7 +198,7 @@ def _run(candidate: Check, execution: Execution, required: bool) -> CheckResult:
             raise
         sentence = "the check ran out of memory" + (f": {error}" if str(error) else "")
         outcome = CheckResult(reasons=(Statement(Why.MEMORY, sentence, exhausted=True),))
-    return replace(outcome, seconds=time.perf_counter() - started)
+    return amend(outcome, seconds=time.perf_counter() - started)
 
 
 def _unusable_columns(candidate: Check, execution: Execution) -> tuple[str, ...]:

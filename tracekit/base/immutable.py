@@ -2,7 +2,7 @@
 
 The standard library writes and compiles four to six methods for each class. A small analysis needs a hundred
 classes, so that would add noticeably to its time. These classes share their methods instead; `dataclasses.field`,
-`fields` and `replace` work as ever. Classes that users construct keep ``@dataclass``, whose signature `help` shows.
+`fields` and `replace` work as ever. Classes that users construct are a `public_value`.
 """
 
 from __future__ import annotations
@@ -16,20 +16,25 @@ T = TypeVar("T")
 @dataclass_transform(frozen_default=True, eq_default=False, field_specifiers=(field,))
 def immutable(cls: type[T]) -> type[T]:
     """As ``@dataclass(frozen=True, eq=False)``, without ``__post_init__``: an object equals only itself."""
+    cls.__doc__ = cls.__doc__ or cls.__name__  # `dataclass` would make one up from the signature, which is slow.
     made: Any = dataclass(cls, init=False, repr=False, eq=False)
     assert not hasattr(cls, "__post_init__"), "it would not be called"
     names = {f.name: f for f in fields(made)}
     defaults = {name: f.default for name, f in names.items() if f.default is not MISSING}
     factories = {name: f.default_factory for name, f in names.items() if f.default_factory is not MISSING}
+    all_names = frozenset(names)
 
     def init(self: Any, /, *positional: Any, **named: Any) -> None:
-        given = dict(zip(names, positional, strict=False), **named)
-        values = defaults | given
-        for name in factories.keys() - given.keys():
-            values[name] = factories[name]()
-        if values.keys() != names.keys() or len(given) != len(positional) + len(named):
+        given = dict(zip(names, positional, strict=False), **named) if positional else named
+        values = self.__dict__
+        values |= defaults
+        values |= given
+        for name in factories:
+            if name not in given:
+                values[name] = factories[name]()
+        is_each_given_once = len(given) == len(positional) + len(named)
+        if len(values) != len(names) or not is_each_given_once or not all_names.issuperset(named):
             raise TypeError(f"{cls.__name__} takes {', '.join(names)}; got {len(positional)} values and {list(named)}")
-        self.__dict__.update(values)
 
     made.__init__, made.__setattr__, made.__delattr__ = init, _refuse, _refuse
     if "__repr__" not in vars(cls):
@@ -40,14 +45,39 @@ def immutable(cls: type[T]) -> type[T]:
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
 def immutable_value(cls: type[T]) -> type[T]:
     """As ``@dataclass(frozen=True)``: objects with equal fields are equal."""
-    made: Any = immutable(cls)
-    made.__eq__ = lambda self, other: _values(self) == _values(other) if type(other) is type(self) else NotImplemented
-    made.__hash__ = lambda self: hash(_values(self))
+    return _with_equality(immutable(cls))
+
+
+@dataclass_transform(frozen_default=True, field_specifiers=(field,))
+def public_value(cls: type[T]) -> type[T]:
+    """As `immutable_value`, but with a compiled ``__init__``, whose signature `help` shows. Users may subclass it."""
+    made: Any = dataclass(cls, frozen=True, repr=False, eq=False)
+    if "__repr__" not in vars(cls):
+        made.__repr__ = _repr
+    return _with_equality(cls)
+
+
+def _with_equality(cls: type[T]) -> type[T]:
+    made: Any = cls
+    compared = [f.name for f in fields(made) if f.compare]
+
+    def values(self: Any) -> tuple[Any, ...]:
+        return tuple(map(self.__getattribute__, compared))
+
+    made.__eq__ = lambda self, other: values(self) == values(other) if type(other) is type(self) else NotImplemented
+    made.__hash__ = lambda self: hash(values(self))
     return cls
 
 
-def _values(self: Any) -> tuple[Any, ...]:
-    return tuple(getattr(self, f.name) for f in fields(self) if f.compare)
+def amend(value: T, /, **changes: Any) -> T:
+    """As `dataclasses.replace`, but many times faster, because it copies the fields instead of calling ``__init__``.
+
+    It suits only classes without ``__post_init__``, descriptors or cached properties.
+    """
+    assert changes.keys() <= vars(value).keys(), "these are fields"
+    copy = object.__new__(type(value))
+    vars(copy).update(vars(value), **changes)
+    return copy
 
 
 def _repr(self: Any) -> str:

@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any, Protocol
 
 import pyarrow as pa
-import pyarrow.parquet as pq
 
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
@@ -32,7 +31,7 @@ from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.schema import FIELD, Kind, Type
 from tracekit.trace.steps import micro_operation
 from tracekit.trace.trace import Trace
-from tracekit.vocabulary import domain_fields
+from tracekit.vocabulary import domain_fields, find_field
 
 
 class Table(Protocol):
@@ -126,6 +125,8 @@ def _read_operations(columns: Mapping[str, Values]) -> Trace:
 
 def _read_own_columns(columns: Mapping[str, Values], formats: Sequence[str]) -> Trace:
     """Reads a table as it would be read from a Parquet file: with a mapping, or else with a draft."""
+    import pyarrow.parquet as pq
+
     table, buffer = pa.table({name: _as_array(values) for name, values in columns.items()}), pa.BufferOutputStream()
     pq.write_table(table, buffer, compression="none")
     file = MemoryPath.of_file(Path("table"), buffer.getvalue().to_pybytes())
@@ -164,7 +165,7 @@ def _from_pandas(series: Any) -> Values:
 
 def _as_field(name: str, values: Values) -> pa.Array:
     """A column of events in the type that the schema gives it. pandas turns integers with gaps into floats."""
-    field = FIELD.get(name) or domain_fields().get(name)
+    field = find_field(name)
     wanted = field.type if field else None
     try:
         if isinstance(values, list):

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase
+from functools import lru_cache
 
 import numpy as np
 
@@ -20,9 +21,9 @@ from tracekit.checks.rules.gaps import whole_run
 from tracekit.execution import Execution
 from tracekit.results import CheckResult
 from tracekit.trace.columns import Column, ListColumn
-from tracekit.trace.schema import Kind, Type
+from tracekit.trace.schema import FIELD, Kind, Type
 from tracekit.trace.trace import Trace
-from tracekit.vocabulary import domain_fields, vocabularies
+from tracekit.vocabulary import domain_fields, find_field, find_vocabulary
 from tracekit.vocabulary.expected import OF_EVERY_DOMAIN, Expected
 
 
@@ -43,12 +44,17 @@ class Scope:
 
     def expectations(self) -> Iterator[tuple[Expected, str]]:
         """Each field that is read, with each statement about who must have it."""
-        vocabulary = vocabularies().get(self.domain)
+        vocabulary = find_vocabulary(self.domain)
         own = vocabulary.expectations() if vocabulary else ()
         for expected in (*own, *OF_EVERY_DOMAIN):
             for field in expected.fields:
-                if any(fnmatchcase(field, glob) for glob in ("name", *self.reads)):
+                if _is_read(field, self.reads):
                     yield expected, field
+
+
+@lru_cache(maxsize=4096)
+def _is_read(field: str, globs: tuple[str, ...]) -> bool:
+    return field == "name" or any(fnmatchcase(field, glob) for glob in globs)
 
 
 def account_for_events(execution: Execution, scope: Scope, result: CheckResult) -> CheckResult:
@@ -68,9 +74,8 @@ def why_incomplete(execution: Execution, scope: Scope) -> tuple[Statement, ...]:
     """
     reasons: dict[str, Statement] = {}
     for run in dict.fromkeys((whole_run(execution), execution)):
-        for expected, field in scope.expectations():
-            rows = run.derive(IncompleteEvents).lacking(expected, field)
-            rows = _in_scope(run, scope, rows)
+        for field, lacking in run.derive(IncompleteEvents).of_scope(scope):
+            rows = _in_scope(run, scope, lacking)
             if len(rows) and field not in reasons:
                 reasons[field] = describe_missing(run, field, int(rows[0]))
     return tuple(reasons.values())
@@ -105,6 +110,14 @@ class IncompleteEvents:
     def __init__(self, execution: Execution) -> None:
         self.trace = execution.trace
         self._lacking: dict[tuple[Expected, str], Int64] = {}
+        self._of_scope: dict[Scope, list[tuple[str, Int64]]] = {}
+
+    def of_scope(self, scope: Scope) -> list[tuple[str, Int64]]:
+        """Each field of a scope that some events lack, with their rows. Many checks share a scope."""
+        if scope not in self._of_scope:
+            fields = [(field, self.lacking(expected, field)) for expected, field in scope.expectations()]
+            self._of_scope[scope] = [(field, rows) for field, rows in fields if len(rows)]
+        return self._of_scope[scope]
 
     def lacking(self, expected: Expected, field: str) -> Int64:
         """The rows of the events that must have a field and do not, in ascending order. O(n), once."""
@@ -134,7 +147,7 @@ def _has(trace: Trace, field: str) -> Bool:
     column = trace.columns.get(field)
     if column is None:
         return np.zeros(len(trace), np.bool_)
-    declared = domain_fields().get(field)
+    declared = None if field in FIELD else find_field(field)
     is_integer = declared is not None and declared.type is Type.INT
     if is_integer and isinstance(column, Column) and column.texts is None:
         return column.present & (column.values >= 0)
