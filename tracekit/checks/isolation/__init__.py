@@ -7,6 +7,6 @@
 4. `graph` has the dependencies between transactions, and finds their cycles.
 5. `weak` decides read committed, read atomic and causal in polynomial time.
 6. `strong` decides snapshot isolation and serializability. It guesses an order, and `replay` turns its errors into
-   `choices`. Forced choices become dependencies, and `solver` decides the rest.
+   `choices`. Forced choices become dependencies, `repair` makes the rest, and `solver` steps in if that fails.
 7. `cycles` finds the shortest cycle of each kind, and `explanation` puts anomalies and cycles into words.
 """

@@ -72,9 +72,14 @@ class Choices:
         alive, offered = (np.bincount(some, minlength=len(self)) for some in (self.choice[dead == 0], self.choice))
         left = (alive > self.needed) | (offered < self.needed)
         forced = self.best(np.minimum(dead, 1)) & ~left[self.choice]
-        options = (dead == 0) & left[self.choice]
+        return self.edges[forced[self.option]], self._select(left, (dead == 0) & left[self.choice])
+
+    def only(self, wanted: Bool) -> Choices:
+        """Some of the choices. wanted: shape (choices,)."""
+        return self._select(wanted, wanted[self.choice])
+
+    def _select(self, choices: Bool, options: Bool) -> Choices:
         kept = options[self.option]
-        option, choice = (np.cumsum(options) - 1)[self.option[kept]], (np.cumsum(left) - 1)[self.choice[options]]
-        return self.edges[forced[self.option]], Choices(
-            self.edges[kept], option, choice, self.needed[left], self.at[left]
-        )
+        option = (np.cumsum(options) - 1)[self.option[kept]]
+        choice = (np.cumsum(choices) - 1)[self.choice[options]]
+        return Choices(self.edges[kept], option, choice, self.needed[choices], self.at[choices])

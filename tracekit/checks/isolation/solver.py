@@ -1,4 +1,4 @@
-"""Makes the choices that nothing forces, with a SAT solver that learns about a cycle only after creating it."""
+"""Decides the choices that `repair` cannot satisfy, with a SAT solver that learns about a cycle after creating it."""
 
 from __future__ import annotations
 

@@ -12,9 +12,11 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, order_by, unique
 from tracekit.base.words import count
+from tracekit.checks.isolation.choices import Choices
 from tracekit.checks.isolation.graph import Decision, Graph, Nodes, reads_from, real_time, sessions, without_implied
 from tracekit.checks.isolation.levels import Level
 from tracekit.checks.isolation.relations import NONE, Edges, Kind, Reads, at_or, edges
+from tracekit.checks.isolation.repair import repair
 from tracekit.checks.isolation.replay import Replay
 from tracekit.checks.isolation.solver import Solver
 from tracekit.checks.isolation.tables import paired
@@ -71,6 +73,7 @@ def decide(versions: Versions, reads: Reads, graph: Graph, first: Int64) -> Deci
     """
     nodes, budget, evident = graph.nodes, graph.budget, len(graph.edges)
     order: Int64 | None = first
+    choices: Choices | None = None
     solver, replay = None, Replay(versions, reads, nodes, budget)
     while order is not None and len(wrong := replay.objections(order)):
         if budget.left <= 0:
@@ -81,22 +84,29 @@ def decide(versions: Versions, reads: Reads, graph: Graph, first: Int64) -> Deci
         if len(forced):
             graph = graph.extended(forced)
             order = graph.sorted(order)
-            if order is None or solver is None:
+            if order is None or choices is None:
                 continue
-        if solver is None:
-            solver = Solver(wrong, graph, order)
-        else:
+        choices = wrong if choices is None else Choices.joined([choices, wrong])
+        if solver is not None:
             solver.add(wrong)
+        elif versions.ambiguous:  # Such reads have many options, and the solver is better at those.
+            solver = Solver(choices, graph, order)
+        else:
+            repaired = repair(choices, graph, order)
+            if repaired.order is not None:
+                order = repaired.order
+                continue
+            # The solver confirms a refutation, which has few choices, or takes over a search that gave up.
+            solver = Solver(choices.only(repaired.unsolved), graph, order)
         solved = solver.order(graph)
         if solver.impossible:
-            return _explain_conflict(solver, graph, order, evident)
+            return _explain_conflict(solver, choices, graph, order, evident)
         order = order if solved is None else solved
     return Decision(graph, evident, order)
 
 
-def _explain_conflict(solver: Solver, graph: Graph, hint: Int64, evident: int) -> Decision:
+def _explain_conflict(solver: Solver, choices: Choices, graph: Graph, hint: Int64, evident: int) -> Decision:
     """Prunes once more with all choices, because a cycle is easier to understand than a solver's proof."""
-    choices = solver.choices
     while (order := graph.sorted(hint)) is not None:
         forced, choices = choices.pruned(graph.contradicts(choices.edges, order))
         if not len(forced):
