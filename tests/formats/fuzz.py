@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 from hypothesis import strategies as st
 
 from tracekit.errors import TracekitError
+from tracekit.kernels import engine
 from tracekit.registry import Format
 from tracekit.trace.trace import Trace
 
@@ -42,12 +44,16 @@ def damaged(*samples: bytes) -> st.SearchStrategy[bytes]:
 
 
 def survives(format: Format, folder: Path, data: bytes) -> list[Trace]:
-    """Reads the bytes as the format: traces whose every event can be looked at, or a TracekitError TK1xx or TK2xx."""
+    """Reads the bytes as the format: traces whose every event can be looked at, or a TracekitError TK1xx or TK2xx.
+
+    Every other length is read by compiled kernels, which raise IndexError if they leave their arrays.
+    """
     path = folder / "fuzzed.log"
     path.write_bytes(data)
     format.can_read(path, data[: 1 << 16])
     try:
-        traces = format.read(path)
+        with patch.object(engine, "COMPILE_FROM", 0 if len(data) % 2 else engine.COMPILE_FROM):
+            traces = format.read(path)
     except TracekitError as error:
         assert error.code.startswith(("TK1", "TK2")), error
         str(error)
