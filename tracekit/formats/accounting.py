@@ -21,7 +21,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.words import shorten
 from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.pieces import Text
-from tracekit.formats.text import Clues, Rejects, all_lines, offsets_of, slices
+from tracekit.formats.text import Clues, Rejects, all_lines, count_of, offsets_of, slices
 from tracekit.trace.accounts import DRAFTED, Account, Shape
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.guesses import ANY_FIELD
@@ -109,7 +109,7 @@ class Ledger(Rejects):
         """What is known about each line or record."""
         if text := self._in_pieces:
             return np.zeros(text.lines, np.int8)
-        return np.zeros(self.data.count(b"\n") + (bool(self.data) and not self.data.endswith(b"\n")), np.int8)
+        return np.zeros(count_of(b"\n", self.data) + (bool(self.data) and not self.data.endswith(b"\n")), np.int8)
 
     @cached_property
     def texts(self) -> pa.Array:

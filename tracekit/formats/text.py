@@ -183,6 +183,12 @@ def offsets_of(byte: bytes, data: bytes | memoryview) -> Int64:
     return np.concatenate([at + np.flatnonzero(text[at : at + piece] == byte[0]) for at in starts])
 
 
+def count_of(byte: bytes, data: bytes | memoryview) -> int:
+    """Counts a byte, several times faster than `bytes.count`. O(bytes), in pieces that fit the processor's cache."""
+    text, piece = np.frombuffer(data, np.uint8), 1 << 18
+    return sum(int(np.count_nonzero(text[at : at + piece] == byte[0])) for at in range(0, len(text), piece))
+
+
 def strip_colours(data: bytes) -> bytes:
     """Removes the ANSI escape sequences that color a terminal's output."""
     return re.sub(rb"\x1b\[[0-9;]*m", b"", data) if b"\x1b" in data else data
