@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 from tracekit.kernels.engine import kernel
 
 TAB, NEWLINE, FORM_FEED, RETURN, SPACE = b"\t\n\f\r "
-READ, WRITE, OPEN, COMMA, CLOSE, DASH, EQUALS, ZERO, NINE = b"rw(,)-=09"
+READ, WRITE, OPEN, COMMA, CLOSE, DASH, EQUALS, ZERO = b"rw(,)-=0"
 MAX_DIGITS = 20
 MAX_NUMBER = 2**63 - 1
 
@@ -56,9 +56,8 @@ def parse_lines(
                 negative = brackets and text[begin] == DASH
                 at = begin = begin + int(negative)
                 number = 0
-                while ZERO <= text[at] <= NINE:
-                    digit = int(text[at]) - ZERO
-                    if at - begin >= 18 and number > (MAX_NUMBER - digit) // 10:
+                while 0 <= (digit := text[at] - ZERO) <= 9:
+                    if number >= MAX_NUMBER // 10 and number > (MAX_NUMBER - digit) // 10:
                         number, fit = 0, False
                     number = 10 * number + digit
                     at += 1

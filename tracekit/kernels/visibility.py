@@ -12,11 +12,14 @@ from .causal_past import last_below
 Array = NDArray[np.int32]
 
 NEVER = 2**31 - 1
+LONGER = 8
+"""If a list of writes is this many times longer than the reads, binary search skips those that are not read."""
 
 
 @kernel
 def seen_directly(
     atomic: bool,
+    keys: int,
     first_seen: Array,
     seen: Array,
     seen_at: Array,
@@ -31,29 +34,40 @@ def seen_directly(
     """Pairs the writes of the transactions that a reader saw directly with its reads of other writes. O(n^1.5 log n).
 
     Each ``first_*`` says where each transaction's rows begin in the arrays that follow it. Reads and writes are sorted
-    by key, and the two lists are intersected by binary search, so the shorter one determines the cost.
+    by key. Of a reader's reads and a writer's writes, the shorter list determines the cost.
 
     atomic: whether a transaction counts as seen from the reader's start, and not only after the step `seen_at`.
+    keys: the number of keys.
     Returns the number of (write, read) pairs, of which it writes as many as fit.
     """
     since, pairs = np.full(len(first_seen), NEVER, np.int32), 0
+    read_of_key = np.full(keys, -1, np.int32)  # The first read of each key by the latest reader that has one.
     for reader in range(len(first_seen) - 1):
-        read_end = first_read[reader + 1]
+        read_start, read_end = first_read[reader], first_read[reader + 1]
+        for read in range(read_end - 1, read_start - 1, -1):
+            read_of_key[read_keys[read]] = read
         for row in range(first_seen[reader], first_seen[reader + 1]):
             since[seen[row]] = min(since[seen[row]], -1 if atomic else seen_at[row])
         for row in range(first_seen[reader], first_seen[reader + 1]):
             writer = seen[row]
-            read, write, write_end = first_read[reader], first_write[writer], first_write[writer + 1]
-            while since[writer] != NEVER and read < read_end and write < write_end:
-                if read_keys[read] < write_keys[write]:
-                    read = last_below(read_keys, read + 1, read_end, write_keys[write]) + 1
-                elif read_keys[read] > write_keys[write]:
-                    write = last_below(write_keys, write + 1, write_end, read_keys[read]) + 1
-                else:
+            if since[writer] == NEVER:
+                continue
+            write, write_end = first_write[writer], first_write[writer + 1]
+            skips_writes = write_end - write > LONGER * (read_end - read_start)
+            while write < write_end:
+                key = write_keys[write]
+                read = read_of_key[key]
+                while read_start <= read < read_end and read_keys[read] == key:
                     if sources[read] != writer and read_at[read] > since[writer]:
                         if pairs < len(pairs_out):
                             pairs_out[pairs, 0], pairs_out[pairs, 1] = write, read
                         pairs += 1
                     read += 1
+                write += 1
+                if skips_writes:
+                    read = last_below(read_keys, read_start, read_end, key + 1) + 1
+                    if read == read_end:
+                        break
+                    write = last_below(write_keys, write, write_end, read_keys[read]) + 1
             since[writer] = NEVER
     return pairs

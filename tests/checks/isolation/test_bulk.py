@@ -6,18 +6,25 @@ import json
 import re
 from pathlib import Path
 from random import Random
+from types import FunctionType, SimpleNamespace
 
 import numpy as np
 import pyarrow as pa
 import pytest
 
+from benchmarks.transactions import Workload
 from tests.checks.isolation.histories import WORKLOADS, compare, drawn
 from tracekit.checks.consistency.causal import past
-from tracekit.checks.isolation import strong
+from tracekit.checks.isolation import strong, tables, weak
 from tracekit.checks.isolation.dictionary import NIL, encode
+from tracekit.checks.isolation.transactions import MicroOps
+from tracekit.checks.isolation.versions import Versions
 from tracekit.errors import TracekitError
+from tracekit.execution import Budget, Execution
 from tracekit.formats.checkers import awdit, plume, sessions
 from tracekit.history import canonical
+from tracekit.inputs.reading import read_trace
+from tracekit.kernels import visibility
 from tracekit.kernels.engine import kernels
 from tracekit.trace import steps
 from tracekit.trace.columns import Column
@@ -101,6 +108,47 @@ def test_lines_are_parsed_as_their_pattern_says(
             with pytest.raises(TracekitError) as error:
                 sessions.parse_lines(Path("h"), data, brackets, "")
             assert error.value.at == "h, line 2"
+
+
+def test_a_text_in_pieces_is_parsed_like_a_whole_one(monkeypatch: pytest.MonkeyPatch) -> None:
+    def parse(data: bytes) -> object:
+        try:
+            _, at, fields = sessions.parse_lines(Path("h"), data, True, "")
+        except TracekitError as error:
+            return error.at
+        return at.tolist(), [field.to_arrow().to_pylist() for field in fields]
+
+    random = Random(3)
+    lines = ["r(1,2,3,4)", "w(10,-20,30,40)", "", "  "] * 10 + [f"w(1,{2**63},0,0)", "w(1,2)"]
+    texts = ["\n".join(random.choices(lines, k=12)).encode() for _ in range(40)]
+    expected = [*map(parse, texts)]
+    monkeypatch.setattr(sessions, "PIECE_BYTES", 23)
+    assert [*map(parse, texts)] == expected
+
+
+@pytest.mark.parametrize("counted_from", [0, 10**9])
+def test_tables_are_sorted_stably(counted_from: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(tables, "MIN_COUNTED", counted_from)
+    random = np.random.default_rng(1)
+    for low, high in ((0, 1), (0, 5), (-1, 5), (0, 10**6)):
+        txn, key = np.sort(random.integers(0, 9, 40)), random.integers(low, high, 40)
+        some = MicroOps(np.arange(40), txn, txn, key, key)
+        for names in (["txn"], ["key", "at"], ["key", "txn"], ["txn", "key"]):
+            expected = np.lexsort([some.columns[name] for name in reversed(names)])
+            assert some.by(*names).at.tolist() == expected.tolist()
+
+
+@pytest.mark.parametrize("level", ["read-committed", "read-atomic"])
+def test_skipping_unread_writes_finds_the_same(level: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def decide(longer: int) -> list[tuple[int, int]]:
+        variant = FunctionType(visibility.seen_directly.__code__, vars(visibility) | {"LONGER": longer})
+        monkeypatch.setattr(weak, "kernels", lambda *_, **__: SimpleNamespace(seen_directly=variant))
+        found = weak.decide(versions, level, Budget(60)).graph.edges
+        return list(zip(found.at.tolist(), found.via.tolist(), strict=True))
+
+    Workload(60, steps=12, keys=15, snapshots=True, lag=5000)(tmp_path / "h.parquet")
+    versions = Versions(Execution(read_trace(tmp_path / "h.parquet")))
+    assert decide(longer=0) == decide(longer=1000)
 
 
 def test_integers_get_the_codes_of_their_strings() -> None:

@@ -38,6 +38,11 @@ class Dictionary:
     def __len__(self) -> int:
         return len(self._recorded) + len(self._added)
 
+    @property
+    def are_integers(self) -> bool:
+        """Whether all that was recorded is known to be integers."""
+        return bool(self._recorded.type == pa.int64())
+
     @cached_property
     def recorded(self) -> pa.Array:
         """The recorded strings."""
@@ -78,7 +83,7 @@ class Dictionary:
         return self._codes[text]
 
     def _search(self, text: str) -> int:
-        if self._recorded.type == pa.int64() and re.fullmatch(r"0|-?[1-9][0-9]{0,17}", text):
+        if self.are_integers and re.fullmatch(r"0|-?[1-9][0-9]{0,17}", text):
             return int(self._recorded.index(int(text)).as_py())
         return int(pc.index(self.recorded.view(pa.binary()), text.encode("utf-8", "surrogatepass")).as_py())
 
@@ -107,7 +112,7 @@ def encode(*parts: tuple[Column | None, Ints], json: bool = False) -> tuple[Ints
     taken = [column.take(rows) if column is not None and len(rows) else None for column, rows in parts]
     given = [column for column in taken if column is not None]
     if json and given and all(column.texts is None and column.values.dtype == np.int64 for column in given):
-        numbers, codes = factorize(np.concatenate([column.values[column.present] for column in given]))
+        numbers, codes = factorize(np.concatenate([_present_values(column) for column in given]))
         present = [
             np.zeros(len(rows), np.bool_) if c is None else c.present for c, (_, rows) in zip(taken, parts, strict=True)
         ]
@@ -125,6 +130,10 @@ def encode(*parts: tuple[Column | None, Ints], json: bool = False) -> tuple[Ints
         texts.append(encoded.dictionary.cast(pa.string()))
     merged = (_quote(pa.concat_arrays(texts)) if json else pa.concat_arrays(texts)).dictionary_encode()
     return (numbers_of(merged.indices) - 1)[np.concatenate(own_codes)], Dictionary(merged.dictionary[1:])
+
+
+def _present_values(column: Column) -> Ints:
+    return column.values if column.present.all() else column.values[column.present]
 
 
 def _quote(values: pa.Array) -> pa.Array:

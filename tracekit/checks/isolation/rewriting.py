@@ -46,7 +46,7 @@ def rewrite(txns: Transactions) -> MicroOps:
     """Reduces the steps to the four kinds, plus scans and unknown steps. O(steps + reads of sets × elements)."""
     steps = txns.steps
     looks = (steps.f == F.READ) | (steps.f == F.SCAN)
-    answered = txns.answered[steps.txn] & ~(txns.nil_is_unknown & (steps.value == NIL))
+    answered = txns.answered.take(steps.txn) & ~(txns.nil_is_unknown & (steps.value == NIL))
     steps = steps[(answered | ~looks) & ((steps.key != NIL) | (steps.f == F.SCAN))]
     return _sets(txns, _conditional(txns, steps)) if (steps.f > F.INCREMENT).any() else steps
 

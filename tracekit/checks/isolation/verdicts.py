@@ -48,7 +48,7 @@ def judge(execution: Execution, level: Level, options: Options) -> CheckResult:
     assumes = [one.with_alternatives(()) if total and isinstance(one, Guess) else one for one in versions.assumes]
     advice = ("--budget 10m", "--model rw-register:keys=linearizable, if each key is linearizable")
     result = CheckResult(
-        examined={"transactions": int(txns.ok.sum()), "micro-operations": int(txns.ok[txns.steps.txn].sum())},
+        examined={"transactions": int(txns.ok.sum()), "micro-operations": int(txns.ok.take(txns.steps.txn).sum())},
         violations=tuple(violations),
         violations_total=total,
         reasons=tuple(dict.fromkeys(filter(None, reasons))),

@@ -58,7 +58,7 @@ class Versions:
         plain = steps[~listed & ~counted] if listed.any() or counted.any() else steps
         self.lists, self.counters = Lists(txns, steps[listed]), Counters(txns, steps[counted])
         of_registers, of_lists = registers.infer(txns, plain, self.initial.values, self.one_of), self.lists.infer()
-        changes = steps[(steps.f != F.READ) & ~txns.failed[steps.txn]]
+        changes = steps[(steps.f != F.READ) & ~txns.failed.take(steps.txn)]
         self.writes = changes[final(changes)].by("key", "txn")
         reads = of_registers.reads + of_lists.reads
         self.committed = self._committed(reads)
@@ -72,8 +72,8 @@ class Versions:
         assumed, going_back = self._order_by_assumption(choice.settings.get("keys") if choice else None)
         self.order += assumed
         self.assumes += self.initial.assumes
-        self.observed = bool(((steps.f == F.READ) & txns.ok[steps.txn]).any()) or len(self.order) > 0
-        self.observed |= bool(((txns.steps.f == F.SCAN) & txns.answered[txns.steps.txn]).any())
+        self.observed = bool(((steps.f == F.READ) & txns.ok.take(steps.txn)).any()) or len(self.order) > 0
+        self.observed |= bool(txns.answered[txns.steps.txn[txns.steps.f == F.SCAN]].any())
         self.anomalies: dict[str, Anomalies] = {}
         for part in (of_registers.anomalies, of_lists.anomalies, self.counters.anomalies, going_back):
             for name, anomalies in part.items():
@@ -216,6 +216,8 @@ def _by_type(txns: Transactions, steps: MicroOps) -> tuple[Bool, Bool]:
         return chosen
 
     listed, counted = (keys_of(steps.key[steps.f == f]) for f in (F.APPEND, F.INCREMENT))
+    if txns.values.are_integers and not listed.any() and not counted.any():
+        return np.zeros(len(steps), np.bool_), np.zeros(len(steps), np.bool_)
     unchanged = ~keys_of(np.compress(steps.f != F.READ, steps.key))
     reads = steps[unchanged[steps.key]]
     collections = listed.any() or (txns.steps.f == F.ADD).any() or txns.execution.model_name == "list-append"

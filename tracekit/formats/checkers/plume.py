@@ -29,8 +29,17 @@ def read(path: Path) -> list[Trace]:
     data, want = read_bytes(path), "r(KEY,VALUE,SESSION,TRANSACTION) or w(...), with integers"
     marks, at, (key, value, session, number) = parse_lines(path, data, True, want)
     aborted = number.values == (ABORTED if number.texts is None else number.code(str(ABORTED)))
-    sessions, session_of = factorize(session.values)
-    txn = np.where(aborted, np.arange(len(at)), _first_alike(combine_codes(session_of, number.values)))
+
+    # Adjacent lines usually belong to one transaction, so only the first of each such run is looked up.
+    begins_run = np.ones(len(at), np.bool_)
+    begins_run[1:] = (session.values[1:] != session.values[:-1]) | (number.values[1:] != number.values[:-1])
+    starts = np.flatnonzero(begins_run | aborted)
+    sizes = np.diff(starts, append=len(at))
+    sessions, session_of_run = factorize(session.values[starts])
+    first_run = _first_alike(combine_codes(session_of_run, number.values[starts]))
+    txn = np.where(aborted[starts], np.arange(len(starts)), first_run).repeat(sizes)
+    session_of = session_of_run.repeat(sizes)
+
     order: Any = order_by(txn) if (txn[1:] < txn[:-1]).any() else slice(None)
     at = at[order]
     steps = Accesses(

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import accumulate, pairwise
 from pathlib import Path
 
 import numpy as np
@@ -18,14 +19,18 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Bytes, Int64, isin
 from tracekit.base.immutable import immutable, immutable_value
+from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger, count_records
-from tracekit.formats.text import Clues, Rejects, all_lines, coded, constant, first_line
+from tracekit.formats.text import Clues, Rejects, all_lines, coded, constant, count_of, first_line
 from tracekit.kernels.engine import kernels
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
+
+PIECE_BYTES = 1 << 21
+"""The size of the pieces of a text that are parsed in parallel."""
 
 
 @immutable
@@ -76,7 +81,7 @@ class Accesses:
         """
         if not len(self.txn):
             raise TracekitError("TK201", "the history has no transactions", at=str(path), want="a read or a write")
-        first = np.flatnonzero(np.append(True, np.diff(self.txn) != 0))
+        first = np.flatnonzero(np.append(True, self.txn[1:] != self.txn[:-1]))
         aborted = np.zeros(len(first), np.int8) if self.aborted is None else self.aborted[first].astype(np.int8)
         items = {"f": coded(["r", "w"], self.write.astype(np.int8)), "key": self.key, "value": self.value}
         columns: dict[str, AnyColumn] = {
@@ -150,15 +155,35 @@ def parse_lines(path: Path, data: bytes, brackets: bool, want: str) -> tuple[Byt
     Returns the first character of every line, the indexes of the lines with an access, and the numbers in those.
     """
     text = data if data.endswith(b"\n") else data + b"\n"
-    lines, width = text.count(b"\n"), 4 if brackets else 2
+    pieces = _split_at_lines(text)
+    first_lines = [0, *accumulate(count_of(b"\n", piece) for piece in pieces)]
+    lines, width = first_lines[-1], 4 if brackets else 2
     marks, numbers = np.empty(lines, np.uint8), np.empty((width, lines), np.int64)
-    parsed, fit = kernels("accesses", work=len(text)).parse_lines(text, brackets, marks, numbers)
-    if parsed < lines:
-        raise _malformed_line(path, data, parsed, want)
+    run = kernels("accesses", work=len(text))
+
+    def parse(index: int) -> tuple[int, bool]:
+        rows = slice(first_lines[index], first_lines[index + 1])
+        parsed, fit = run.parse_lines(pieces[index], brackets, marks[rows], numbers[:, rows])
+        return parsed, fit
+
+    results = parallel_map(parse, range(len(pieces)))
+    for (start, stop), (parsed, _) in zip(pairwise(first_lines), results, strict=True):
+        if start + parsed < stop:
+            raise _malformed_line(path, data, start + parsed, want)
     at = np.flatnonzero((marks == ord("r")) | (marks == ord("w")))
-    if not fit:
+    if not all(fit for _, fit in results):
         return marks, at, [*map(integers, Text(data).fields(b"rw(,)" if brackets else b"rw-=", width))]
     return marks, at, [Column(field.copy() if len(at) == lines else field[at]) for field in numbers]
+
+
+def _split_at_lines(text: bytes) -> list[memoryview]:
+    """Splits a text that ends with a line feed into pieces that do."""
+    pieces, start = [], 0
+    while start < len(text):
+        stop = text.index(b"\n", min(start + PIECE_BYTES, len(text)) - 1) + 1
+        pieces.append(memoryview(text)[start:stop])
+        start = stop
+    return pieces
 
 
 def _malformed_line(path: Path, data: bytes, index: int, want: str) -> TracekitError:
