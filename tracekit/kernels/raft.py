@@ -1,7 +1,7 @@
 """Stores the logs of a replicated state machine as one tree. A log is a node, and its entries are the path to it.
 
-Equal prefixes share their nodes. A node is a row of seven numbers (`PARENT` and so on). Jump pointers find an entry by
-index in O(log n) (Myers, "An applicative random-access stack", 1983).
+Equal prefixes share their nodes, but different groups share only the root. A node is a row of seven numbers (`PARENT`
+and so on). Jump pointers find an entry by index in O(log n) (Myers, "An applicative random-access stack", 1983).
 """
 
 from __future__ import annotations
@@ -118,20 +118,24 @@ def has_entry(nodes: Int64, tip: int, floor: int, index: int, term: int) -> bool
 
 @kernel
 def log_tree(
-    starts: Int64, changes: Int64, entries: Int64, nodes_out: Int64, table: Int64, named: Int64, states_out: Int64
+    groups: Int64,
+    starts: Int64,
+    changes: Int64,
+    entries: Int64,
+    nodes_out: Int64,
+    table: Int64,
+    named: Int64,
+    states_out: Int64,
 ) -> int:
     """Applies every log change to its process's log, and returns the number of nodes.
 
-    By Log Matching, an entry's index and term identify the whole log up to it, whoever wrote that. So a snapshot, or
-    the last entry that a process reports, identifies a log too. Processes advance in turn, and one whose log ends with
-    such an entry waits until somebody writes it. If nobody can advance, the entry is unrecorded.
-
+    groups: shape (g + 1, 2): where each group begins in `starts` and in the hash tables, and where the last one ends.
     starts: where each process's changes begin, followed by k. Changes are in program order.
     changes: shape (k, 8): log_from and known_from; the offset and count in `entries`; the index and term of a snapshot
         taken or installed; the index and term (or `ANY`) of the log's last entry. -1 means absent.
     entries: shape (m, 2): the term and the digest code, or -1 if unknown.
     nodes_out: shape (1 + m + 3 k, 7).
-    table, named: hash tables filled with -1. Their sizes are powers of two larger than the number of nodes.
+    table, named: hash tables filled with -1. Each group's share is a power of two larger than its number of nodes.
     states_out: shape (k, 5): the log after the change (-1 if unknown); its first known index; the lowest index that the
         change removed or replaced (0 if none); the other process's node that the last entry was identified with (-1 if
         none); and whether the earlier log matched the recording (1 yes, -1 no, 0 maybe).
@@ -142,19 +146,35 @@ def log_tree(
     nodes_out[ROOT, CHANGE] = UNKNOWN
     nodes_out[ROOT, FIRST] = 1
     count = 1
+    for g in range(len(groups) - 1):
+        processes = starts[groups[g, 0] : groups[g + 1, 0] + 1]
+        low = groups[g, 1]
+        high = groups[g + 1, 1]
+        count = _grow(processes, changes, entries, nodes_out, table[low:high], named[low:high], states_out, count)
+    return count
+
+
+@kernel
+def _grow(
+    starts: Int64, changes: Int64, entries: Int64, nodes: Int64, table: Int64, named: Int64, states: Int64, count: int
+) -> int:
+    """Applies the changes of one group for `log_tree`, and returns the new number of nodes.
+
+    By Log Matching, an entry's index and term identify the whole log up to it, whoever wrote that. So a snapshot, or
+    the last entry that a process reports, identifies a log too. Processes advance in turn, and one whose log ends with
+    such an entry waits until somebody writes it. If nobody can advance, the entry is unrecorded.
+    """
     at, ends = starts[:-1].copy(), starts[1:]
     tips = np.full(len(at), UNKNOWN)
     floors = np.ones(len(at), np.int64)
-    left = len(changes)
+    left = starts[len(at)] - starts[0]
     give_up = False
     while left > 0:
         before = left
         for p in range(len(at)):
             while at[p] < ends[p]:
                 k = at[p]
-                done = one_change(
-                    k, changes, entries, nodes_out, table, named, states_out, count, tips, floors, p, give_up
-                )
+                done = one_change(k, changes, entries, nodes, table, named, states, count, tips, floors, p, give_up)
                 if done < 0:
                     break
                 count = done
@@ -306,7 +326,7 @@ def _include(nodes: Int64, heads: Int64, count: int, node: int, floor: int) -> i
 def incomplete_leaders(nodes: Int64, commits: Int64, leaders: Int64, heads: Int64, out: Int64) -> bool:
     """Leader Completeness: finds the entries committed in earlier terms that a leader's log lacks.
 
-    commits, leaders: shapes (c, 3) and (l, 3): log, first known index and term, sorted by term.
+    commits, leaders: shapes (c, 4) and (l, 4): log, first known index, term and group, sorted by group and term.
     heads: scratch space of shape (`HEADS`, 2).
     out: shape (l, 2): the lowest index at which the leader has no entry or a different one (0 if none), and the
         committed log that has it.
@@ -316,7 +336,12 @@ def incomplete_leaders(nodes: Int64, commits: Int64, leaders: Int64, heads: Int6
     c = 0
     full = False
     for k in range(len(leaders)):
-        while c < len(commits) and commits[c, 2] < leaders[k, 2]:
+        group = leaders[k, 3]
+        if k > 0 and leaders[k - 1, 3] != group:
+            count = 0
+        while c < len(commits) and commits[c, 3] < group:
+            c += 1
+        while c < len(commits) and commits[c, 3] == group and commits[c, 2] < leaders[k, 2]:
             count = _include(nodes, heads, count, commits[c, 0], commits[c, 1])
             if count > len(heads):
                 count = len(heads)
@@ -412,13 +437,17 @@ def latest_marked(nodes: Int64, marked: NDArray[np.bool_], out: Int64) -> None:
 
 
 @kernel
-def committed_heads(nodes: Int64, commits: Int64, heads: Int64) -> int:
-    """Finds the committed logs of which none is a prefix of another, and returns their number.
+def committed_heads(nodes: Int64, commits: Int64, heads_out: Int64) -> int:
+    """Finds up to `HEADS` committed logs in each group, of which none is a prefix of another. Returns their number.
 
-    commits: shape (c, 2): log and first known index. heads: shape (`HEADS`, 2). A larger number means that some were
-        dropped.
+    commits: shape (c, 3): log, first known index and group, sorted by group.
+    heads_out: shape (c + `HEADS`, 2): log and first known index.
     """
+    first = 0
     count = 0
     for c in range(len(commits)):
-        count = max(count, _include(nodes, heads, min(count, len(heads)), commits[c, 0], commits[c, 1]))
-    return count
+        if c > 0 and commits[c - 1, 2] != commits[c, 2]:
+            first += count
+            count = 0
+        count = min(_include(nodes, heads_out[first : first + HEADS], count, commits[c, 0], commits[c, 1]), HEADS)
+    return first + count

@@ -10,13 +10,28 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.base.immutable import immutable
 from tracekit.base.words import count, duration, listed
-from tracekit.checks.leaders.elections import REASON_CODES, REASONS, failed_candidacies
-from tracekit.checks.leaders.reigns import ENDING_CODES, ENDINGS, Reign, clock_of, reigns_of, times_of, vacancies_of
-from tracekit.checks.leaders.roles import Roles, has_leaders, roles_of
+from tracekit.checks.leaders.elections import REASON_CODES, REASONS, Candidacies, failed_candidacies
+from tracekit.checks.leaders.reigns import (
+    ENDING_CODES,
+    ENDINGS,
+    Reign,
+    Reigns,
+    Vacancies,
+    clock_of,
+    reigns_of,
+    times_of,
+    vacancies_of,
+)
+from tracekit.checks.leaders.roles import Roles, has_leaders, has_raft_roles, other_roles, raft_roles
+from tracekit.checks.raft.batches import Batch, Batches
+from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.check import check
+from tracekit.checks.rules.facts import Groups
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult
+from tracekit.trace.trace import Trace
 
 MAX_ENTRIES = 1_000
 """The most entries of each list in the facts. The totals count all of them."""
@@ -27,18 +42,31 @@ LONG_VACANCY_NS = 1_000_000_000
 Entry = dict[str, Any]
 
 
+@immutable
 class Leadership:
-    """The reigns, vacancies and failed elections of one group."""
+    """The reigns, vacancies and failed elections of one group: a cluster, a Raft group or a lease.
 
-    def __init__(self, roles: Roles) -> None:
-        self.roles, self.view = roles, roles.view
-        time = times_of(self.view)
-        self.reigns = reigns_of(roles, time)
-        failed = failed_candidacies(roles, self.reigns)
-        self.vacancies = vacancies_of(roles, self.reigns, failed.at, time)
-        self.lengths: Int64 = time[self.vacancies.until] - time[self.vacancies.at]
-        self.elections = failed[order_by(failed.reason)].per("election")
-        self.clock = self.view.trace.get(clock_of(self.view.trace) or "")
+    Attributes
+    ----------
+    group: its name; empty if the run has no others.
+    roles: those of a view that may hold other groups too. Positions refer to that view.
+    trace, rows: the run's trace, and its row at each position.
+    lengths: how long each vacancy lasted, in ns.
+    """
+
+    group: str
+    roles: Roles
+    trace: Trace
+    rows: Int64
+    reigns: Reigns
+    vacancies: Vacancies
+    lengths: Int64
+    elections: Groups[Candidacies]
+
+    def name(self, process: int) -> str:
+        """The name of a process of the view."""
+        view = self.roles.view
+        return view.sections.own_name(view.names[process])
 
     @property
     def reasons(self) -> Int64:
@@ -51,13 +79,13 @@ class Leadership:
         columns = (column.tolist() for column in reigns.columns.values())
         for at, leader, term, until, ending in zip(*columns, strict=True):
             yield Reign(
-                leader=self.view.names[leader],
-                group=self.roles.group,
+                leader=self.name(leader),
+                group=self.group,
                 term=term if term >= 0 else None,
                 term_word=self.roles.word,
                 ending=ending,
-                first_row=int(self.view.rows[at]),
-                last_row=int(self.view.rows[until]),
+                first_row=int(self.rows[at]),
+                last_row=int(self.rows[until]),
                 from_ns=self._time(at),
                 to_ns=self._time(until),
             )
@@ -71,8 +99,8 @@ class Leadership:
                 "ended": ENDINGS[reign.ending],
                 "ended code": ENDING_CODES[reign.ending],
                 "group": reign.group or None,
-                "from": self.view.trace.event(reign.first_row),
-                "to": self.view.trace.event(reign.last_row),
+                "from": self.trace.event(reign.first_row),
+                "to": self.trace.event(reign.last_row),
                 "from, ns": reign.from_ns,
                 "to, ns": reign.to_ns,
             }
@@ -84,36 +112,76 @@ class Leadership:
 
     def failed_elections(self) -> Iterator[Entry]:
         """Each failed election as JSON."""
-        pre_votes = self.view.named("raft.become_pre_candidate")
+        names = self.trace.get("name")
         for attempts in self.elections:
             first, last = self._earliest_first(attempts.at)[0], self._earliest_first(attempts.until)[-1]
             yield {
                 "term": int(attempts.term[0]) if attempts.term[0] >= 0 else None,
-                "candidates": [self.view.names[code] for code in unique(attempts.candidate).tolist()],
+                "candidates": [self.name(code) for code in unique(attempts.candidate).tolist()],
                 "attempts": len(attempts),
-                "pre-vote": bool(pre_votes[attempts.at[0]]),
+                "pre-vote": names is not None and names.at(self.rows[attempts.at[0]]) == "raft.become_pre_candidate",
                 "reason": REASONS[attempts.reason[0]],
                 "reason code": REASON_CODES[attempts.reason[0]],
             } | self._period(first, last)
 
     def _earliest_first(self, at: Int64) -> list[int]:
-        return sorted(at.tolist(), key=lambda one: (self._time(one) or 0, self.view.rows[one]))
+        return sorted(at.tolist(), key=lambda one: (self._time(one) or 0, self.rows[one]))
 
     def _time(self, at: int) -> int | None:
-        time = None if self.clock is None else self.clock.at(int(self.view.rows[at]))
+        clock = self.trace.get(clock_of(self.roles.view.trace) or "")
+        time = None if clock is None else clock.at(int(self.rows[at]))
         return time if isinstance(time, int) else None
 
     def _period(self, at: int, until: int) -> Entry:
         return {
-            "group": self.roles.group or None, "from": self.view.event(at), "to": self.view.event(until),
-            "from, ns": self._time(at), "to, ns": self._time(until),
-        }  # fmt: skip
+            "group": self.group or None,
+            "from": self.trace.event(self.rows[at]),
+            "to": self.trace.event(self.rows[until]),
+            "from, ns": self._time(at),
+            "to, ns": self._time(until),
+        }
 
 
 def leaderships(execution: Execution) -> list[Leadership]:
     """Returns the groups that have had a leader or an election."""
-    groups = [Leadership(roles) for roles in roles_of(execution) if len(roles.leads)]
+    groups = _raft_groups(execution) if has_raft_roles(execution.trace) else []
+    for roles in other_roles(execution):
+        groups += _measure(roles, [roles.group], execution.trace, roles.view.rows)
     return [group for group in groups if len(group.reigns) or len(group.elections)]
+
+
+def _raft_groups(execution: Execution) -> list[Leadership]:
+    batches = execution.derive(Batches)
+    if not batches.groups:
+        raft = execution.derive(Raft)
+        return _measure(raft_roles(raft), [""], execution.trace, raft.rows)
+
+    def measure_batch(batch: Batch) -> dict[int, Leadership]:
+        numbers = batch.numbers.tolist()
+        names = [batches.groups[number].name for number in numbers]
+        rows = batch.rows_in_run(np.arange(len(batch.trace)))
+        return dict(zip(numbers, _measure(raft_roles(batch.raft), names, execution.trace, rows), strict=True))
+
+    by_number = {number: group for _, some in batches.map(measure_batch) for number, group in some.items()}
+    return [by_number[number] for number in sorted(by_number)]
+
+
+def _measure(roles: Roles, names: Sequence[str], trace: Trace, rows: Int64) -> list[Leadership]:
+    """Measures all sections of a view at once. `names` has the name of the group in each."""
+    if not len(rows):
+        return []
+    sections, time = roles.view.sections, times_of(roles.view)
+    reigns = reigns_of(roles, time)
+    failed = failed_candidacies(roles, reigns)
+    vacancies = vacancies_of(roles, reigns, failed.at, time)
+    lengths = time[vacancies.until] - time[vacancies.at]
+    elections = failed[order_by(failed.reason)].per("election")
+    election_at = elections.facts.at[elections.bounds[:-1]]
+    slices = (sections.slices(at) for at in (reigns.at, vacancies.at, election_at))
+    return [
+        Leadership(name, roles, trace, rows, reigns[led], vacancies[vacant], lengths[vacant], elections.between(lost))
+        for name, led, vacant, lost in zip(names, *slices, strict=True)
+    ]
 
 
 @check("timing.leaders", applies=has_leaders, measured=True, only_measures=lambda execution: True)
@@ -156,12 +224,12 @@ def _describe_leaders(groups: Sequence[Leadership]) -> str:
     total, word = sum(len(group.reigns) for group in groups), groups[0].roles.word
     if not total:
         return "no leader is recorded"
-    if names := {group.roles.group for group in groups} - {""} if len(groups) > 1 else set():
+    if names := {group.group for group in groups} - {""} if len(groups) > 1 else set():
         changes = sum(max(len(group.reigns) - 1, 0) for group in groups)
         return f"{count(changes, 'change')} of leader in {count(len(names), 'group')}"
     if total > MAX_NAMED:
         last = next(group for group in reversed(groups) if len(group.reigns))
-        leader, term = last.view.names[last.reigns.leader[-1]], int(last.reigns.term[-1])
+        leader, term = last.name(last.reigns.leader[-1]), int(last.reigns.term[-1])
         return f"{count(total, 'leader')} elected, most recently {leader}" + (f" ({word} {term})" if term >= 0 else "")
     reigns = [
         reign.leader + ("" if reign.term is None else f" ({word} {reign.term})")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, isin
+from tracekit.base.arrays import Bool, Int64, combine_codes
 from tracekit.base.immutable import immutable
 from tracekit.checks.leaders.reigns import Reigns, next_stop
 from tracekit.checks.leaders.roles import Roles
@@ -59,6 +59,18 @@ class _Asked(Facts):
     is_pre_vote: Bool
 
 
+@immutable
+class _Terms(Facts):
+    """Terms that occur in a section."""
+
+    section: Int64
+    term: Int64
+
+
+def _terms(view: Timeline, at: Int64, term: Int64) -> _Terms:
+    return _Terms(at, view.sections.of(at), term)
+
+
 def failed_candidacies(roles: Roles, reigns: Reigns) -> Candidacies:
     """The candidacies for terms that no known process led, and the pre-votes that had to be repeated. O(n)."""
     view, at = roles.view, np.flatnonzero(roles.stands)
@@ -67,11 +79,12 @@ def failed_candidacies(roles: Roles, reigns: Reigns) -> Candidacies:
     ended = (stop < len(view.rows)) & ~view.first[until]
     repeated = roles.stands[until] & (roles.tentative[until] == roles.tentative[at])
     term, tentative = roles.term[at], roles.tentative[at]
-    lost = ended & np.where(tentative, repeated, ~roles.leads[until] & ~isin(term, reigns.term[reigns.term >= 0]))
+    was_led = _terms(view, at, term).among(_terms(view, reigns.at, reigns.term), "section", "term") & (term >= 0)
+    lost = ended & np.where(tentative, repeated, ~roles.leads[until] & ~was_led)
     at, until, term, tentative = at[lost], until[lost], term[lost], tentative[lost]
     alone = np.where(tentative | (term < 0), view.process[at], -1)
     # Candidacies without a term cannot be matched with each other.
-    election = combine_codes(term, alone, np.where(term < 0, at, -1))
+    election = combine_codes(view.sections.of(at), term, alone, np.where(term < 0, at, -1))
     failed = Candidacies(at, view.process[at], term, until, election, np.full(len(at), NOT_RECORDED))
     if len(failed):
         failed.reason[:] = _reasons(roles, failed)
@@ -80,6 +93,7 @@ def failed_candidacies(roles: Roles, reigns: Reigns) -> Candidacies:
 
 def _reasons(roles: Roles, failed: Candidacies) -> Int64:
     view = roles.view
+    section = view.sections.of(failed.at)
     asked, answered = _contacts(view, failed, REQUESTS, Kind.SEND), _contacts(view, failed, RESPONSES, Kind.RECEIVE)
     refusal = _refusals(view, failed, asked) if isinstance(view, ServerStates) else np.full(len(asked), NOT_RECORDED)
 
@@ -87,14 +101,18 @@ def _reasons(roles: Roles, failed: Candidacies) -> Int64:
         return np.bincount(asked.candidacy[chosen], minlength=len(failed))
 
     silent = ~asked.among(answered, "candidacy", "peer") & (refusal == NOT_RECORDED)
-    records_responses = bool((view.named(*RESPONSES) & view.kind(Kind.RECEIVE)).any())
+    records_responses = view.sections.having(view.named(*RESPONSES) & view.kind(Kind.RECEIVE))[section]
     # The candidate has its own vote. A peer counts as unreachable only if the candidate waited for it in vain.
     voters = 1 + peers(asked.peer >= 0)
     unreachable = records_responses & roles.stands[failed.until] & (2 * peers(silent) >= voters)
     split = peers(refusal == SPLIT_VOTE) > 0
-    if isinstance(view, ServerStates) and not len(asked):
-        votes = recorded_votes(view).per("term")
-        split = isin(failed.term, votes.where(votes.differ("candidate")).facts.term) & ~roles.tentative[failed.at]
+    records_requests = view.sections.having(asked.at)[section]
+    if isinstance(view, ServerStates) and not records_requests.all():
+        votes = recorded_votes(view).first("candidate", "term")
+        by_term = _terms(view, votes.at, votes.term).per("section", "term")
+        contested = by_term.where(np.diff(by_term.bounds) > 1).facts
+        was_contested = _terms(view, failed.at, failed.term).among(contested, "section", "term")
+        split = np.where(records_requests, split, was_contested & ~roles.tentative[failed.at])
     crashed = view.kind(Kind.CRASH)[failed.until]
     higher = np.maximum.reduce(
         [view.numbers(name)[failed.until] for name in ("raft.term", "paxos.promised", "paxos.message_promised")]

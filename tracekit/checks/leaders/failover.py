@@ -2,26 +2,37 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from itertools import pairwise
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import numpy as np
 
 from tracekit.base.arrays import Int64
+from tracekit.base.immutable import immutable
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.leaders.reigns import next_stop
-from tracekit.checks.raft.groups import groups_of
+from tracekit.checks.raft.batches import Batch, Batches
 from tracekit.checks.raft.view import Raft
+from tracekit.checks.rules.facts import Facts, expand_ranges
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
+from tracekit.trace.trace import Trace
 
 MAX_LISTED = 3
 OUTAGE_FACTOR = 10
 """An outage is a period without a success that lasts this many times as long as the median operation."""
 MIN_OUTAGE_NS = 250_000_000
 """Shorter stalls can also come from a busy disk or scheduler."""
+
+
+@immutable
+class Changes(Facts):
+    """Changes of leader. `at` is the election of the new leader, and `last_seen` the old one's last event before it."""
+
+    last_seen: Int64
+    term: Int64
+    duration_ns: Int64
 
 
 def real_elections(execution: Execution) -> bool:
@@ -34,8 +45,7 @@ def real_elections(execution: Execution) -> bool:
 @rule(Raft, "timing.failover", "failover", applies=real_elections, measured=True, declared=lambda execution: False)
 def failover(raft: Raft) -> Finding:
     """This check only measures and never fails."""
-    groups = [group.raft for group in raft.execution.derive(groups_of)] or [raft]
-    changes, stalls = [c for group in groups for c in leader_changes(group)], outages(raft.execution).tolist()
+    changes, stalls = _changes_in_all_groups(raft), outages(raft.execution).tolist()
     longest = sorted(changes, key=lambda change: -change["duration, ns"])[:MAX_LISTED]
     phrases = [
         (f"re-election of {c['to']}" if c["from"] == c["to"] else f"failover from {c['from']} to {c['to']}")
@@ -53,21 +63,45 @@ def failover(raft: Raft) -> Finding:
     return Finding(0, facts={"failovers": changes, "unavailable, ns": stalls}, remark="; ".join(phrases))
 
 
-def leader_changes(raft: Raft) -> Iterator[dict[str, Any]]:
-    """Each interval from a leader's last event to the election of its successor."""
-    time, leaders = raft.numbers("time_ns"), raft.leaders.by("term")
-    stops = next_stop(raft.still_leads, leaders.at).tolist()
-    all_timed = bool(raft.shows(time >= 0)[raft.members].all())
-    for (old, new), stop in zip(pairwise(leaders.at.tolist()), stops, strict=False):
-        terms = raft.term[new] - raft.term[old]
-        reign = time[old:stop]
-        alive = np.flatnonzero((reign >= 0) & (reign <= time[new]))
-        if len(alive) and (terms == 1 or (terms > 1 and all_timed)):  # Otherwise another may have led in between.
-            last = old + int(alive[-1])
-            yield {
-                "from": raft.name(old), "to": raft.name(new), "term": int(raft.term[new]),
-                "last seen": raft.event(last), "elected": raft.event(new), "duration, ns": int(time[new] - time[last]),
-            }  # fmt: skip
+def _changes_in_all_groups(whole: Raft) -> list[dict[str, Any]]:
+    """The changes of leader, group by group."""
+    batches = whole.execution.derive(Batches)
+    if not batches.groups:
+        return list(_describe(whole.trace, leader_changes(whole), whole.rows_at))
+
+    def describe_batch(batch: Batch) -> list[tuple[int, dict[str, Any]]]:
+        changes = leader_changes(batch.raft)
+        numbers = batch.numbers[batch.sections.of(changes.at)].tolist()
+        return list(zip(numbers, _describe(whole.trace, changes, batch.rows_in_run), strict=True))
+
+    numbered = [pair for _, pairs in batches.map(describe_batch) for pair in pairs]
+    return [change for _, change in sorted(numbered, key=lambda pair: pair[0])]
+
+
+def leader_changes(raft: Raft) -> Changes:
+    """Each interval from a leader's last event to the election of its successor. O(n)."""
+    time, leaders = raft.numbers("time_ns"), raft.leaders.by("group", "term")
+    old, new = leaders[:-1], leaders[1:]
+    all_timed = raft.count_by_section(raft.members[~raft.shows(time >= 0)[raft.members]]) == 0
+    terms = new.term - old.term
+    # Otherwise another may have led in between.
+    succeeds = (old.group == new.group) & ((terms == 1) | ((terms > 1) & all_timed[new.group]))
+    old, new = old[succeeds], new[succeeds]
+    change, in_reign = expand_ranges(old.at, next_stop(raft.still_leads, old.at))
+    is_alive = (time[in_reign] >= 0) & (time[in_reign] <= time[new.at[change]])
+    last_seen = np.full(len(new), -1)
+    np.maximum.at(last_seen, change[is_alive], in_reign[is_alive])
+    return Changes(new.at, last_seen, new.term, time[new.at] - time[last_seen])[last_seen >= 0]
+
+
+def _describe(trace: Trace, changes: Changes, rows_at: Callable[[Int64], Int64]) -> Iterator[dict[str, Any]]:
+    """Each change as JSON. `rows_at` turns positions into rows of the trace."""
+    columns = (rows_at(changes.last_seen), rows_at(changes.at), changes.term, changes.duration_ns)
+    for old, new, term, duration_ns in zip(*(column.tolist() for column in columns), strict=True):
+        yield {
+            "from": trace.processes[trace.process[old]], "to": trace.processes[trace.process[new]], "term": term,
+            "last seen": trace.event(old), "elected": trace.event(new), "duration, ns": duration_ns,
+        }  # fmt: skip
 
 
 def outages(execution: Execution) -> Int64:

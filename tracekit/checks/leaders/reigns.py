@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.leaders.roles import Roles
 from tracekit.checks.rules.facts import Facts
@@ -92,6 +94,11 @@ def times_of(view: Timeline) -> Int64:
     return view.numbers(clock_of(view.trace) or "")
 
 
+def _ends_section(section: Int64) -> Bool:
+    """Which of some facts, sorted by section, are the last of their section."""
+    return np.diff(section, append=-1) != 0
+
+
 def next_stop(goes_on: Bool, at: Int64) -> Int64:
     """For each position, the next one that does not continue its state. That may be past its process's last event."""
     stops = np.append(np.flatnonzero(~goes_on), len(goes_on))
@@ -100,7 +107,7 @@ def next_stop(goes_on: Bool, at: Int64) -> Int64:
 
 
 def reigns_of(roles: Roles, time: Int64) -> Reigns:
-    """All reigns in the order of their terms, or of their times if some have no term. O(n)."""
+    """The reigns of each section in the order of their terms, or of their times if some have no term. O(n)."""
     view, leads = roles.view, roles.leads
     # The term of a reign may be recorded only after its start.
     same_term = (view.before(roles.term) == roles.term) | (view.before(roles.term) < 0)
@@ -116,12 +123,15 @@ def reigns_of(roles: Roles, time: Int64) -> Reigns:
     reigns = Reigns(at, view.process[at], roles.term[last], np.where(ending == UNKNOWN, last, following), ending)
     if (named := roles.named) is not None:
         reigns += Reigns(named.at, named.process, named.term, named.at, np.full(len(named), UNKNOWN))
-    by_term = bool((reigns.term >= 0).all())
-    order = order_by(reigns.term * by_term, time[reigns.at], view.rows[reigns.at])
-    if len(order) and order[-1] < len(at) and log_ends[order[-1]]:
-        # A log also ends when its process is killed. A later election suggests that.
-        is_challenged = time[roles.stands].max(initial=-1) > time[last[order[-1]]] and not roles.all_recorded
-        reigns.ending[order[-1]] = UNKNOWN if is_challenged else STILL_LEADING
+    section = view.sections.of(reigns.at)
+    by_term = ~view.sections.having(reigns.at[reigns.term < 0])[section]
+    order = order_by(section, reigns.term * by_term, time[reigns.at], view.rows[reigns.at])
+    latest = order[_ends_section(section[order]) & (order < len(at))]
+    latest = latest[log_ends[latest]]
+    # A log also ends when its process is killed. A later election suggests that.
+    last_election = view.sections.maximum(np.flatnonzero(roles.stands), time[roles.stands])
+    is_challenged = (last_election[section[latest]] > time[last[latest]]) & (not roles.all_recorded)
+    reigns.ending[latest] = np.where(is_challenged, UNKNOWN, STILL_LEADING)
     return _with_kills(view, reigns[order], time)
 
 
@@ -130,39 +140,56 @@ def _with_kills(view: Timeline, reigns: Reigns, time: Int64) -> Reigns:
     kills = np.flatnonzero(view.named("fault.kill") & (time >= 0))
     if not len(kills) or not len(reigns):
         return reigns
+    kills = kills[order_by(time[kills], -kills)]
     victims = view.texts("fault.process", lambda name: view.codes.get(name, -1), kills)
-    successor = np.append(time[reigns.at[1:]], np.iinfo(np.int64).max)
+    began = time[reigns.at]
+    successor = np.where(_ends_section(view.sections.of(reigns.at)), np.iinfo(np.int64).max, np.roll(began, -1))
+    first_kill = _first_from(victims, time[kills], reigns.leader, began, "left")
     is_open = (reigns.ending == UNKNOWN) | (reigns.ending == STILL_LEADING)
-    for kill, victim in sorted(zip(kills.tolist(), victims.tolist(), strict=True), key=lambda pair: -time[pair[0]]):
-        hit = is_open & (reigns.leader == victim) & (time[reigns.at] >= 0)
-        hit &= (time[reigns.at] <= time[kill]) & (time[kill] <= successor)
-        reigns.until[hit], reigns.ending[hit] = kill, CRASHED
+    hit = is_open & (began >= 0) & (first_kill >= 0) & (time[kills[first_kill]] <= successor)
+    reigns.until[hit], reigns.ending[hit] = kills[first_kill[hit]], CRASHED
     return reigns
 
 
+def _first_from(owners: Int64, times: Int64, owner: Int64, since: Int64, side: Literal["left", "right"]) -> Int64:
+    """For each `owner`, the index of its first event from the time `since` on; -1 if there is none.
+
+    owners, times: those of the events. side: ``right`` leaves out the events at that very time.
+    """
+    codes = combine_codes(np.append(owners, owner), np.append(times, since))
+    order = order_by(codes[: len(owners)])
+    first = np.append(order, -1)[np.searchsorted(codes[order], codes[len(owners) :], side)]
+    return np.where(np.append(owners, -1)[first] == owner, first, -1)
+
+
 def vacancies_of(roles: Roles, reigns: Reigns, failed: Int64, time: Int64) -> Vacancies:
-    """The periods without a known leader, in order. O(n).
+    """The periods without a known leader, in order within each section. O(n).
 
     A leader may log nothing for hours. So if its end is not recorded, the period begins with the next election. The
     periods before the first leader and after the last one count only if elections failed in them.
 
     failed: the events at which the failed elections began.
     """
-    stands = np.flatnonzero(roles.stands & (time >= 0))
-    stands, failed = stands[order_by(time[stands])], failed[time[failed] >= 0]
+    sections = roles.view.sections
+    section = sections.of(reigns.at)
+    is_last = _ends_section(section)
+    last_event = sections.lowest(np.arange(len(time)), ~time)
+    stands, failed = np.flatnonzero(roles.stands & (time >= 0)), failed[time[failed] >= 0]
     recorded = (reigns.ending == CRASHED) | (reigns.ending == STEPPED_DOWN)
-    begins, ends = reigns.until, np.append(reigns.at[1:], np.argmax(time))[: len(reigns)]
-    if len(stands):
-        election = stands[np.minimum(np.searchsorted(time[stands], time[begins], "right"), len(stands) - 1)]
-        is_between = (time[begins] < time[election]) & (time[election] <= time[ends])
-        begins = np.where(~recorded & is_between, election, begins)
-    consecutive = np.append(np.diff(reigns.term) == 1, False)[: len(reigns)] & (reigns.term >= 0)
+    begins, ends = reigns.until, np.where(is_last, last_event[section], np.roll(reigns.at, -1))
+    election = np.append(stands, -1)[_first_from(sections.of(stands), time[stands], section, time[begins], "right")]
+    is_between = (election >= 0) & (time[election] <= time[ends])
+    begins = np.where(~recorded & is_between, election, begins)
+    consecutive = ~is_last & (np.roll(reigns.term, -1) == reigns.term + 1) & (reigns.term >= 0)
     between = Vacancies(begins, ends, recorded & (consecutive | roles.all_recorded))
-    is_last = np.arange(len(reigns)) == len(reigns) - 1
-    went_on = time[failed].max(initial=-1) >= time[reigns.until]
-    vacancies = between[(time[reigns.until] >= 0) & (~is_last | (went_on & (reigns.ending != STILL_LEADING)))]
-    if len(failed):
-        first = reigns.at[:1] if len(reigns) else np.argmax(time, keepdims=True)
-        start = failed[np.argmin(time[failed], keepdims=True)]
-        vacancies = Vacancies(start, first, np.array([roles.all_recorded])) + vacancies
+    went_on = sections.maximum(failed, time[failed])[section] >= time[reigns.until]
+    between = between[(time[reigns.until] >= 0) & (~is_last | (went_on & (reigns.ending != STILL_LEADING)))]
+
+    first_failure = sections.lowest(failed, time[failed])
+    first_reign = sections.lowest(reigns.at, np.arange(len(reigns)))
+    until = np.where(first_reign >= 0, first_reign, last_event)
+    vacancies = (
+        Vacancies(first_failure, until, np.full(len(sections), roles.all_recorded))[first_failure >= 0] + between
+    )
+    vacancies = vacancies[order_by(sections.of(vacancies.at))]
     return vacancies[time[vacancies.at] < time[vacancies.until]]

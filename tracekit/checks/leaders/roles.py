@@ -9,10 +9,8 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
-from tracekit.checks.raft.groups import groups_of
 from tracekit.checks.raft.hearsay import known_leaders
 from tracekit.checks.raft.state import CANDIDATE, LEADER, PRE_CANDIDATE, Leaders, ServerStates
-from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
@@ -26,7 +24,7 @@ LOSES_LEASE = ("lock.release", "lock.expire", "lock.leave", "lock.lapse", "lock.
 
 @immutable
 class Roles:
-    """The role of each process of one group after each event. All arrays are by position in `view`.
+    """The role of each process after each event. All arrays are by position in `view`.
 
     Attributes
     ----------
@@ -58,12 +56,14 @@ def has_leaders(execution: Execution) -> bool:
     return has_roles or not trace.names.isdisjoint(LEAD) or bool(_leases(trace))
 
 
-def roles_of(execution: Execution) -> Iterator[Roles]:
-    """The roles in each group of the run: a cluster, a Raft group or a lease."""
+def has_raft_roles(trace: Trace) -> bool:
+    """Whether the run records leaders or elections of Raft."""
+    return "raft.role" in trace or "raft.leader" in trace or not trace.names.isdisjoint(LEAD[:2])
+
+
+def other_roles(execution: Execution) -> Iterator[Roles]:
+    """The roles in each cluster or lease of the run, except for those of Raft."""
     trace = execution.trace
-    if "raft.role" in trace or "raft.leader" in trace or not trace.names.isdisjoint(LEAD[:2]):
-        groups = [(group.raft, group.name) for group in execution.derive(groups_of)]
-        yield from (_raft(raft, name) for raft, name in groups or [(execution.derive(Raft), "")])
     for event, read in (("zab.lead", _zab), ("paxos.lead", _paxos), ("pbft.pre_prepare", _pbft), ("lock.lead", _locks)):
         if event in trace.names:
             yield read(execution.derive(Timeline))
@@ -72,7 +72,8 @@ def roles_of(execution: Execution) -> Iterator[Roles]:
         yield _lease(execution.derive(Timeline), name, name if len(leases) > 1 else "")
 
 
-def _raft(raft: ServerStates, group: str) -> Roles:
+def raft_roles(raft: ServerStates) -> Roles:
+    """The roles in a view of one or more Raft groups."""
     campaigns = isin(raft.role, (PRE_CANDIDATE, CANDIDATE))
     changed = (raft.role != raft.before(raft.role)) | (raft.term != raft.before(raft.term))
     # A pre-vote leaves the state as it is, so only the event's name shows that it is repeated.
@@ -81,8 +82,8 @@ def _raft(raft: ServerStates, group: str) -> Roles:
     named = known[raft.process[known.at] != known.process]
     all_recorded = _is_complete(raft) and bool((raft.members < len(raft.trace.processes)).all())
     return Roles(
-        raft, "term", raft.term, raft.role == LEADER, stands, campaigns, raft.role == PRE_CANDIDATE, group,
-        named[~named.among(raft.leaders, "term")].first("term"), all_recorded,
+        raft, "term", raft.term, raft.role == LEADER, stands, campaigns, raft.role == PRE_CANDIDATE,
+        named=named[~named.among(raft.leaders, "group", "term")].first("group", "term"), all_recorded=all_recorded,
     )  # fmt: skip
 
 

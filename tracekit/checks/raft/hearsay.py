@@ -29,7 +29,11 @@ def _named_leaders(raft: ServerStates) -> Leaders:
     """
 
     def code(name: str) -> int:
-        return -1 if name.lower() in NO_LEADER and name not in raft.trace.processes else raft.codes[name]
+        return (
+            -1
+            if raft.sections.own_name(name).lower() in NO_LEADER and raft.trace.process_code(name) < 0
+            else raft.codes[name]
+        )
 
     leader, term = raft.texts("raft.leader", code), raft.numbers("raft.term")
     learns = raft.named("raft.learn_leader")
@@ -38,7 +42,7 @@ def _named_leaders(raft: ServerStates) -> Leaders:
     is_new = leader != raft.before(raft.carry_forward(leader, stated))
     is_new &= ~isin(raft.role, (PRE_CANDIDATE, CANDIDATE)) & (leader != raft.process)
     at = np.flatnonzero((leader >= 0) & (term >= 0) & (is_new | learns))
-    return raft.in_file_order(Leaders(at, leader[at], term[at], at < 0, at >= 0))
+    return raft.in_file_order(Leaders(at, raft.sections.of(at), leader[at], term[at], at < 0, at >= 0))
 
 
 def _resolve_aliases(raft: ServerStates, named: Leaders) -> Leaders:
@@ -48,11 +52,12 @@ def _resolve_aliases(raft: ServerStates, named: Leaders) -> Leaders:
     names that differ only in a number or a last letter are of one kind.
     """
     spoken = np.append(named.process, raft.vote[raft.vote != raft.process])
-    unspoken = raft.leaders[~isin(raft.leaders.process, spoken)].first("term")
-    foreign = named[named.process >= len(raft.trace.processes)].first("term")
-    alias, own = foreign.join(unspoken, "term")
+    unspoken = raft.leaders[~isin(raft.leaders.process, spoken)].first("group", "term")
+    foreign = named[named.process >= len(raft.trace.processes)].first("group", "term")
+    alias, own = foreign.join(unspoken, "group", "term")
     follows = (raft.process[foreign.at[alias]] == unspoken.process[own]) & (raft.role[foreign.at[alias]] == FOLLOWER)
-    shapes = np.array([re.sub(r"[0-9a-f]*\d[0-9a-f]*|(?<=[-_])[a-z]$|[A-Z]$", "#", name) for name in raft.names])
+    names = map(raft.sections.own_name, raft.names)
+    shapes = np.array([re.sub(r"[0-9a-f]*\d[0-9a-f]*|(?<=[-_])[a-z]$|[A-Z]$", "#", name) for name in names])
     may_be_alias = ~follows & (shapes[foreign.process[alias]] != shapes[unspoken.process[own]])
     alias, own = alias[may_be_alias], own[may_be_alias]
     row, pair = named.join(foreign[alias], "process", "term")

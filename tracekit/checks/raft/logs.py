@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement
 from tracekit.checks.raft.state import CARRY_ENTRIES, MESSAGES, Applied, Leaders, ServerStates
@@ -77,6 +77,7 @@ class Entries(Facts):
     inner: whether the same event also wrote the preceding entry.
     """
 
+    group: Int64
     entry: Int64
     index: Int64
     term: Int64
@@ -97,6 +98,7 @@ class Committed(Facts):
     term: the highest term that the process may have reached.
     """
 
+    group: Int64
     entry: Int64
     floor: Int64
     since: Int64
@@ -138,7 +140,7 @@ class Logs:
         self.raft = raft
         self.loops = kernels("raft", work=len(raft.rows))
         at, self.spans, entries, self.configurations = self._read_changes()
-        self.nodes, states = self._build_tree(raft.process[at], self.spans, entries)
+        self.nodes, states = self._build_tree(at, self.spans, entries)
         self._indexes = np.append(self.nodes[:, DEPTH], -1).astype(raft.narrow)
         self._terms = np.append(np.maximum(self.nodes[:, TERM], -1), -1).astype(raft.narrow)
         self.changes = Changes(at, self.spans[:, ENTRIES], *(states[:, part].copy() for part in (REPLACED, AGREES)))
@@ -206,8 +208,9 @@ class Logs:
         previous_term = np.where(parent == ROOT, np.where(index == 1, 0, -1), self.term_of(parent))
         entry = np.flatnonzero((term >= 0) & (index > 0))
         command, inner = self.nodes[:, DIGEST], self.spans[self.nodes[entry, CHANGE], LOG_FROM] < index[entry]
+        at = self.writer(entry)
         return Entries(
-            self.writer(entry), entry, index[entry], term[entry], command[entry], previous_term[entry], inner
+            at, self.raft.sections.of(at), entry, index[entry], term[entry], command[entry], previous_term[entry], inner
         )
 
     # How far the rebuilt logs can be trusted
@@ -349,7 +352,7 @@ class Logs:
         An entry at or below the commit index may then be an old one that the next change replaces, so a commit only
         counts from that change on.
         """
-        return bool(self.ahead.any())
+        return self.raft.sections.any(self.ahead)
 
     @property
     def rests_on(self) -> tuple[Statement, ...]:
@@ -391,7 +394,7 @@ class Logs:
         self.loops.entries_at(self.nodes, log[at], floor[at], reach[at], entry)
         cut = np.where(other_log & (replaced > 0), replaced - 1, before)
         since = np.maximum(np.minimum(before, cut) + 1, floor)
-        return Committed(at, entry, floor[at], since[at], self.reached[at])[entry > 0]
+        return Committed(at, raft.sections.of(at), entry, floor[at], since[at], self.reached[at])[entry > 0]
 
     @cached_property
     def committed_entries(self) -> Applied:
@@ -400,19 +403,20 @@ class Logs:
         room = np.maximum(self.nodes[known.entry, DEPTH] - known.since + 1, 0)
         pairs = np.empty((int(room.sum()), 2), np.int64)
         which, entry = pairs[: self.loops.newest_entries(self.nodes, known.entry, known.since, pairs)].T
-        facts = Applied(
-            known.at[which], self.nodes[entry, DEPTH], self.term_of(entry), self.nodes[entry, DIGEST], entry
-        )  # fmt: skip
+        index, command = self.nodes[entry, DEPTH], self.nodes[entry, DIGEST]
+        facts = Applied(known.at[which], known.group[which], index, self.term_of(entry), command, entry)
         return self.raft.in_file_order(facts)
 
     def heads(self) -> Committed:
         """The committed logs that are not a prefix of another."""
-        known, heads = self.committed, np.empty((HEADS, 2), np.int64)
-        count = self.loops.committed_heads(self.nodes, np.stack([known.entry, known.floor], axis=1), heads)
-        return known[np.array([np.argmax(known.entry == entry) for entry in heads[: min(count, HEADS), 0]], np.int64)]
+        known = self.committed
+        heads = np.empty((len(known) + HEADS, 2), np.int64)
+        count = self.loops.committed_heads(self.nodes, np.stack([known.entry, known.floor, known.group], axis=1), heads)
+        firsts = known[isin(known.entry, heads[:count, 0])].first("entry")
+        return firsts[np.searchsorted(firsts.entry, heads[:count, 0])]
 
     def first_missing(self, leaders: Leaders, known: Committed) -> tuple[Int64, Int64, bool]:
-        """Compares each leader's first log with what was committed in lower terms. Both must be sorted by term.
+        """Compares each leader's first log with what was committed in lower terms. Sort both by group and term.
 
         Returns the lowest index that each leader lacks (0 if none), a committed log that has it, and whether more logs
         diverged than could be followed.
@@ -420,8 +424,8 @@ class Logs:
         out = np.zeros((len(leaders), 2), np.int64)
         full = self.loops.incomplete_leaders(
             self.nodes,
-            np.stack([known.entry, known.floor, known.term], axis=1),
-            np.stack([self.log[leaders.at], self.floor[leaders.at], leaders.term], axis=1),
+            np.stack([known.entry, known.floor, known.term, known.group], axis=1),
+            np.stack([self.log[leaders.at], self.floor[leaders.at], leaders.term, leaders.group], axis=1),
             np.empty((HEADS, 2), np.int64),
             out,
         )
@@ -435,7 +439,8 @@ class Logs:
         messages, length = self.raft.kind(Kind.SEND, Kind.RECEIVE), self.last_index
         elections = self.raft.named(*(name for name in MESSAGES if not name.startswith(CARRY_ENTRIES)))
         copied = (length > np.maximum(self.raft.before(length), 0)) & ~self.raft.leads & ~self.raft.named("raft.init")
-        unrecorded = bool(messages.any() and elections[messages].all() and copied.any())
+        having = self.raft.sections.having
+        unrecorded = self.raft.sections.agree(having(messages) & ~having(messages & ~elections) & having(copied))
         return Past(
             self.raft,
             self.raft.members,
@@ -475,7 +480,8 @@ class Logs:
         responses = raft.named(*(f"{name}_response" for name in CARRY_ENTRIES)) & raft.kind(Kind.RECEIVE)
         responses &= (raft.numbers("raft.message_reject") == 0) & (raft.peer >= 0)
         term_run = np.cumsum(raft.first | (raft.term != raft.before(raft.term)))  # Responses count within one term.
-        for voter in unique(raft.peer[responses]) if len(cases) else ():
+        voters = unique(raft.peer[responses])
+        for voter in voters[raft.sections.having(commits.at[cases])[raft.section_of_name[voters]]]:
             match = np.where(responses & (raft.peer == voter), raft.numbers("raft.message_index"), np.int64(-1))
             best = np.maximum.accumulate(term_run * MAX_MATCH_INDEX + np.clip(match, -1, MAX_MATCH_INDEX - 2) + 1)
             matched = best[commits.at[cases]] % MAX_MATCH_INDEX - 1 >= commits.index[cases]
@@ -522,7 +528,7 @@ class Logs:
         changes = [start[at], known[at], begin, counts, snapshot[at], term[at], last[at], last_term[at]]
         return at, np.stack(changes, axis=1), entries[:2].T.copy(), entries[2]
 
-    def _build_tree(self, process: Int64, changes: Int64, entries: Int64) -> tuple[Int64, Int64]:
+    def _build_tree(self, at: Int64, changes: Int64, entries: Int64) -> tuple[Int64, Int64]:
         """Builds the nodes, and the state after each change.
 
         If two entries share an index and a term, a log that is only known to end there could be either. It is then
@@ -530,18 +536,27 @@ class Logs:
         """
         capacity = 1 + len(entries) + 3 * len(changes)
         nodes, states = np.empty((capacity, 7), np.int64), np.empty((len(changes), 5), np.int64)
+        starts = np.append(np.flatnonzero(np.diff(self.raft.process[at], prepend=-1)), len(at))
+        groups = _divide_by_group(np.searchsorted(at, self.raft.sections.bounds), starts, changes)
         while True:
-            table = np.full(1 << int(2 * capacity).bit_length(), -1)
-            starts = np.append(np.flatnonzero(np.diff(process, prepend=-1)), len(process))
-            count = self.loops.log_tree(starts, changes, entries, nodes, table, np.full_like(table, -1), states)
+            table = np.full(groups[-1, 1], -1)
+            count = self.loops.log_tree(groups, starts, changes, entries, nodes, table, np.full_like(table, -1), states)
             taken = np.flatnonzero(states[:, TAKEN_FOR] >= 0)
             if not len(taken):
                 return nodes[:count].copy(), states
-            _, group, size = np.unique(nodes[:count, [DEPTH, TERM]], axis=0, return_inverse=True, return_counts=True)
-            several = taken[size[group.reshape(-1)[states[taken, TAKEN_FOR]]] > 1]
+            group = self.raft.sections.of(at[nodes[:count, CHANGE]])
+            alike = factorize(combine_codes(group, nodes[:count, DEPTH], nodes[:count, TERM]))[1]
+            several = taken[np.bincount(alike)[alike[states[taken, TAKEN_FOR]]] > 1]
             if not len(several):
                 return nodes[:count].copy(), states
             changes[several, SNAPSHOT_TERM], changes[several, LAST_TERM] = ANY, ANY
+
+
+def _divide_by_group(bounds: Int64, starts: Int64, changes: Int64) -> Int64:
+    """The `groups` that ``log_tree`` takes. `bounds` says where each group's changes begin."""
+    most_nodes = 1 + np.diff(np.append(0, np.cumsum(changes[:, ENTRIES] + 3))[bounds])
+    slots = [1 << (2 * nodes).bit_length() for nodes in most_nodes.tolist()]
+    return np.stack([np.searchsorted(starts, bounds), np.cumsum([0, *slots])], axis=1)
 
 
 def _capped(numbers: Int64) -> Int64:

@@ -8,12 +8,12 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin, unique
+from tracekit.base.arrays import Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.raft.logs import Logs
-from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer, majority
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.fields import is_recorded
 from tracekit.kernels.raft import DEPTH, FIRST_ENTRY, LOG_FROM, PARENT, ROOT
@@ -46,11 +46,7 @@ class Configuration(NamedTuple):
 
     def quorum(self, did: Answers) -> Answers:
         """Whether a quorum answers YES. `did` has shape (cases, names)."""
-        if not self.voters:
-            return np.full(len(did), MAYBE)
-        groups = [did[:, list(group)] for group in (self.voters, self.outgoing) if group]
-        answers: Answers = np.minimum.reduce([majority(group, self.unnamed) for group in groups])
-        return answers
+        return _quorums([self], np.zeros(len(did), np.int64), did)
 
     def needs(self, names: Sequence[str]) -> str:
         """Describes a quorum: ``2 of 3``, or in joint consensus ``2 of n1, n2 and n3, and 2 of n2, n3 and n4``."""
@@ -58,6 +54,30 @@ class Configuration(NamedTuple):
             return f"{self.needed} of {len(self.voters) + self.unnamed}"
         groups = (self.outgoing, self.voters)
         return ", and ".join(f"{len(g) // 2 + 1} of {listed([names[v] for v in g])}" for g in groups)
+
+
+def _quorums(configurations: Sequence[Configuration], used: Int64, did: Answers) -> Answers:
+    """Whether a quorum answers YES in each case. `used` is the index of each case's configuration."""
+    unnamed = np.array([configuration.unnamed for configuration in configurations])[used]
+    voters, outgoing, _ = zip(*configurations, strict=True)
+    answers = _majorities(voters, used, unnamed, did, MAYBE)
+    if any(outgoing):
+        answers = np.minimum(answers, _majorities(outgoing, used, unnamed, did, YES))
+    return answers
+
+
+def _majorities(
+    sets: Sequence[tuple[int, ...]], used: Int64, unnamed: Int64, did: Answers, if_empty: np.int8
+) -> Answers:
+    """Whether more than half of each case's set of processes answers YES. Its `unnamed` members answer MAYBE."""
+    width = max(map(len, sets))
+    members = np.array([(*one, *(-1,) * (width - len(one))) for one in sets], np.int64)[used]
+    votes = np.where(members >= 0, np.take_along_axis(did, members, axis=1), NO)
+    named = np.array([len(one) for one in sets])[used]
+    needed = (named + unnamed) // 2 + 1
+    is_certain = (votes == YES).sum(axis=1) >= needed
+    is_possible = (votes != NO).sum(axis=1) + unnamed >= needed
+    return np.where(named > 0, answer(is_certain, is_certain | ~is_possible), if_empty)
 
 
 @immutable
@@ -86,12 +106,11 @@ class Members:
         self.raft, self.logs = raft, logs
         self.reason, self.assumed = self._why_unknown(), not is_recorded(raft.execution, "raft.voters")
         self.known = [Configuration(())]
+        self._codes: dict[Configuration, int] = {}
         if self.reason:
             self.used = np.full(len(raft.rows), -1)
         elif self.assumed:
-            servers = tuple(raft.members.tolist())
-            unnamed = max((raft.trace.run.n or 0) - len(servers), 0)
-            self.used = np.full(len(raft.rows), self._code(Configuration(servers, (), unnamed)))
+            self.used = np.repeat(self._code_all_servers(), np.diff(raft.sections.bounds))
         else:
             at, lists = raft.groups("raft.voters", "raft.voters_outgoing")
             codes = np.array([*(self._code(Configuration(voters, outgoing)) for voters, outgoing in lists), -1])[at]
@@ -105,9 +124,19 @@ class Members:
         """The code of a configuration, which is added to `known` if new; 0 if it has no voters."""
         if not configuration.voters:
             return 0
-        if configuration not in self.known:
+        if configuration not in self._codes:
+            self._codes[configuration] = len(self.known)
             self.known.append(configuration)
-        return self.known.index(configuration)
+        return self._codes[configuration]
+
+    def _code_all_servers(self) -> list[int]:
+        """For each group, the code of the configuration in which all its servers vote."""
+        raft = self.raft
+        servers: list[list[int]] = [[] for _ in range(len(raft.sections))]
+        for server in raft.members.tolist():
+            servers[raft.section_of_name[server]].append(server)
+        declared = raft.trace.run.n or 0
+        return [self._code(Configuration(tuple(own), (), max(declared - len(own), 0))) for own in servers]
 
     def _why_unknown(self) -> Statement | None:
         raft, logged = self.raft, self.raft.distinct("raft.entry_configurations")
@@ -137,14 +166,11 @@ class Members:
     @property
     def rests_on(self) -> tuple[Statement, ...]:
         """The assumptions about the voters. There are none if they are recorded or their number is declared."""
-        declared = not self.assumed or self.raft.trace.run.n is not None
-        return (
-            ()
-            if declared
-            else (
-                Statement(Assumed.MEMBERS, f"voters: all {len(self.raft.members)} processes that run Raft (assumed)"),
-            )
-        )
+        raft = self.raft
+        if not self.assumed or raft.trace.run.n is not None:
+            return ()
+        servers = raft.sections.agree(raft.count_by_section(raft.members))
+        return (Statement(Assumed.MEMBERS, f"voters: all {servers} processes that run Raft (assumed)"),)
 
     def at(self, position: int) -> Configuration:
         """The configuration in use after an event."""
@@ -153,13 +179,9 @@ class Members:
     def quorum(self, at: Int64, did: Answers) -> Answers:
         """Whether a quorum answers YES at each event. An event that changes the configuration may use either."""
         after, before = self.used[at], self.raft.before(self.used)[at]
-        return np.maximum(self._quorum(after, did), self._quorum(before, did))
-
-    def _quorum(self, used: Int64, did: Answers) -> Answers:
-        answers = np.full(len(used), MAYBE)
-        for code in unique(used[used >= 0]).tolist():
-            answers[used == code] = self.known[code].quorum(did[used == code])
-        return answers
+        # The first configuration has no voters, and stands for an unknown one.
+        by_after, by_before = (_quorums(self.known, np.maximum(used, 0), did) for used in (after, before))
+        return np.maximum(by_after, by_before)
 
     # Configurations in the logs
 
@@ -191,7 +213,8 @@ class Members:
     def are_logged(self) -> bool:
         """Whether any log of the run has a configuration entry."""
         sample, name = self.raft.sample, "raft.entry_configurations"
-        return bool((self.of_entry > 0).any() or (sample and sample.present(name).any() and sample.distinct(name)))
+        is_here = self.raft.sections.any(self.listed.at[self.listed.entry >= 0])
+        return is_here or bool(sample and sample.present(name).any() and sample.distinct(name))
 
     @cached_property
     def latest(self) -> Int64:

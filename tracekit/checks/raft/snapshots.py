@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.checks.raft.logs import Logs
 from tracekit.checks.raft.state import ServerStates
@@ -18,6 +18,7 @@ from tracekit.trace.schema import Kind
 class Snapshots(Facts):
     """Snapshots that a process takes (`taken`) or installs, with their last entry and a digest of their state."""
 
+    group: Int64
     index: Int64
     term: Int64
     state: Int64
@@ -28,6 +29,7 @@ class Snapshots(Facts):
 class LastEntry(Facts):
     """Claims about the term of the entry at an index. `stated` is true for events and false for rebuilt logs."""
 
+    group: Int64
     index: Int64
     term: Int64
     stated: Bool
@@ -46,21 +48,22 @@ def recorded_snapshots(raft: ServerStates) -> Snapshots:
     index, term = raft.numbers("raft.snapshot_index"), np.maximum(raft.numbers("raft.snapshot_term"), -1)
     at = np.flatnonzero(index >= 1)
     state, taken = raft.texts("raft.snapshot_digest"), raft.named("raft.take_snapshot")
-    return Snapshots(at, index[at], term[at], state[at], taken[at])
+    return Snapshots(at, raft.sections.of(at), index[at], term[at], state[at], taken[at])
 
 
 def last_entries(logs: Logs, snapshots: Snapshots) -> LastEntry:
     """What snapshots, applied entries and committed logs say about the entries at which snapshots end."""
-    raft, wanted = logs.raft, unique(snapshots.index)
-    applied = raft.applied[isin(raft.applied.index, wanted) & (raft.applied.term >= 0)]
-    claims = LastEntry(snapshots.at, snapshots.index, snapshots.term, snapshots.at >= 0)
-    claims += LastEntry(applied.at, applied.index, applied.term, applied.at >= 0)
+    raft, wanted = logs.raft, snapshots.first("group", "index")
+    applied = raft.applied[raft.applied.among(wanted, "group", "index") & (raft.applied.term >= 0)]
+    claims = LastEntry(snapshots.at, snapshots.group, snapshots.index, snapshots.term, snapshots.at >= 0)
+    claims += LastEntry(applied.at, applied.group, applied.index, applied.term, applied.at >= 0)
     heads = logs.heads()
-    for at, entry, floor in zip(heads.at, heads.entry, heads.floor, strict=True):
-        mine = wanted[(wanted >= floor) & (wanted <= logs.nodes[entry, DEPTH])]
-        entries = np.array([logs.ancestor(entry, index) for index in mine], np.int64)
-        claims += LastEntry(np.full(len(mine), at), mine, logs.term_of(entries), mine < 0)
-    return claims
+    head, snapshot = heads.join(wanted, "group")
+    heads, index = heads[head], wanted.index[snapshot].astype(np.int64)
+    entries = np.empty(len(index), np.int64)
+    logs.loops.entries_at(logs.nodes, heads.entry, heads.floor, index, entries)
+    in_logs = LastEntry(heads.at, heads.group, index, logs.term_of(entries), index < 0)
+    return claims + in_logs[(index >= heads.floor) & (index <= logs.nodes[heads.entry, DEPTH])]
 
 
 def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
@@ -76,15 +79,17 @@ def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
     installed = ~snapshots.taken & (answers != YES)
     until, starts = logs.past.until(snapshots.at[installed]), raft.execution.program_order.starts[:-1]
     last = until - 1 - (np.arange(len(starts)) == raft.process[snapshots.at[installed]][:, None])
-    highest_seen = np.where(last >= starts, known[np.maximum(last, 0)], -1)
+    same_group = raft.section_of_name[: len(starts)] == snapshots.group[installed][:, None]
+    highest_seen = np.where(same_group & (last >= starts), known[np.maximum(last, 0)], -1)
     others = answer((highest_seen >= snapshots.index[installed][:, None]).any(axis=1))
     runs = raft.members[raft.members < len(raft.trace.processes)]
-    doubt = logs.past.why_no_order or not logs.past.whole or not raft.assumed_whole.processes[runs].all()
+    has_partial_log = raft.count_by_section(runs[~raft.assumed_whole.processes[runs]]) > 0
+    doubt = has_partial_log[snapshots.group[installed]] | bool(logs.past.why_no_order or not logs.past.whole)
     # The snapshot may have come by an unrecorded route, or from a process that does not record its commits.
     sent = raft.execution.messages.send_of[raft.rows[snapshots.at[installed]]]
     sender = np.where(sent >= 0, raft.positions[sent], 0)
     unseen = ~raft.kind(Kind.RECEIVE)[snapshots.at[installed]] | (sent < 0) | ~raft.records_commits[sender]
-    answers[installed] = unless(bool(doubt) | unseen, others)
+    answers[installed] = unless(doubt | unseen, others)
     return raft.unless_deferred(snapshots.at, answers)
 
 
@@ -94,7 +99,7 @@ def progress_beyond(raft: ServerStates, snapshots: Snapshots) -> Progress:
     Progress is what it had applied since it started, or its commit index if applied entries are never recorded.
     """
     applied, commit = raft.numbers("raft.apply_index"), raft.before(raft.commit)[snapshots.at]
-    applies = bool(raft.appliers)
+    applies = raft.sections.any(applied >= 0) or bool(raft.appliers)
     progress = Progress(
         np.full(len(snapshots), -1), np.zeros(len(snapshots), np.int64), np.full(len(snapshots), applies)
     )

@@ -55,6 +55,7 @@ class Leaders(Facts):
     stated: whether the event itself says that the process leads, and in which term.
     """
 
+    group: Int64
     process: Int64
     term: Int64
     won: Bool
@@ -65,6 +66,7 @@ class Leaders(Facts):
 class Applied(Facts):
     """Entries applied to the state machine, or known to be committed. Only the latter have an `entry` of `Logs`."""
 
+    group: Int64
     index: Int64
     term: Int64
     command: Int64
@@ -76,6 +78,9 @@ class ServerStates(Timeline):
 
     A crash ends the role, and a restart makes a follower. Both forget the commit index, which Figure 2 lists as
     volatile. The term, the vote and the log survive.
+
+    The trace may hold several groups, each in a section of its own. Facts that are compared across servers therefore
+    have the column `group`.
     """
 
     names_from = ("raft.vote", "raft.leader", "peer", "raft.voters", "raft.voters_outgoing")
@@ -109,7 +114,9 @@ class ServerStates(Timeline):
     def records_in_run(self, events: Callable[[ServerStates], Bool]) -> Bool:
         """`AssumedWhole.records`, with the events of the whole run."""
         shows = self.shows_in_run(events)
-        return self.assumed_whole.processes & (shows | (self.among(self.gaps.declared_all) & bool(shows.any())))
+        if self.gaps.declared_all and self.sections.agree(self.count_by_section(np.flatnonzero(shows)) > 0):
+            shows = shows | self.among(self.gaps.declared_all)
+        return self.assumed_whole.processes & shows
 
     def unless_deferred(self, at: Int64, answers: Answers) -> Answers:
         """Turns NO into MAYBE at the events that another part of the run judges, since their past is not all here."""
@@ -221,7 +228,7 @@ class ServerStates(Timeline):
     @property
     def has_learners(self) -> bool:
         """Whether some process receives every entry but does not vote."""
-        return bool((self.role == LEARNER).any())
+        return self.sections.any(self.role == LEARNER)
 
     @cached_property
     def campaigns(self) -> Bool:
@@ -267,7 +274,8 @@ class ServerStates(Timeline):
         at = np.flatnonzero(self.leads & ~self.still_leads)
         won = (self.before(self.role) != -1) & ~self.restart
         stated = (self._recorded_role == LEADER) & (self.numbers("raft.term") >= 0)
-        return Leaders(at, self.process[at], self.term[at], won[at], stated[at]).first("process", "term")
+        leaders = Leaders(at, self.sections.of(at), self.process[at], self.term[at], won[at], stated[at])
+        return leaders.first("process", "term")
 
     @cached_property
     def applied(self) -> Applied:
@@ -275,12 +283,15 @@ class ServerStates(Timeline):
         index, command = self.numbers("raft.apply_index"), self.texts("raft.apply_digest")
         at = np.flatnonzero(index >= 0)
         term = self.numbers("raft.apply_term")
-        return self.in_file_order(Applied(at, index[at], term[at], command[at], np.full(len(at), -1)))
+        return self.in_file_order(
+            Applied(at, self.sections.of(at), index[at], term[at], command[at], np.full(len(at), -1))
+        )
 
     @cached_property
     def appliers(self) -> int:
         """How many processes of the run record what they apply."""
-        return int(self.shows_in_run(lambda raft: raft.numbers("raft.apply_index") >= 0).sum())
+        applies = self.shows_in_run(lambda raft: raft.numbers("raft.apply_index") >= 0)
+        return int(self.sections.agree(self.count_by_section(np.flatnonzero(applies))))
 
     def took_lead(self, at: int) -> list[int]:
         """Where the process that leads at `at` was first seen to lead that term."""

@@ -69,7 +69,7 @@ class Raft(ServerStates):
         did: shape (cases, names): whether each process had acted in the past of each case.
         """
         unknown = tuple(reason for reason in (self.voters.reason, past.why_no_order) if reason)
-        if unknown and len(cases):
+        if unknown and self.sections.any(cases.at):
             return Finding(0, reasons=unknown)
         answers = self.unless_deferred(cases.at, past.assuming_whole(self.voters.quorum(cases.at, did), cases.at))
         return every(

@@ -111,7 +111,7 @@ def may_have_voted(raft: ServerStates, won: Leaders) -> Bool:
     no responses are recorded at all, it is ruled out if its log begins in an earlier term.
     """
     responses, records = raft.named(RESPONSE), raft.records_in_run(lambda view: view.present("raft.vote"))
-    if responses.any():
+    if raft.sections.any(responses):
         return ~records | ~_all_votes_recorded(raft, won)[:, None]
     known = np.flatnonzero(raft.term >= 0)[::-1]
     first_term = np.full(len(raft.names), np.iinfo(np.int64).max)

@@ -137,6 +137,11 @@ class Groups(Sequence[FactsT], Generic[FactsT]):
                 differs |= (low < high) & (high >= 0)
         return differs
 
+    def between(self, groups: slice) -> Groups[FactsT]:
+        """Selects consecutive groups. The slice needs both ends."""
+        bounds = self.bounds[groups.start : groups.stop + 1]
+        return Groups(self.facts[bounds[0] : bounds[-1]], bounds - bounds[0])
+
     def where(self, chosen: Bool) -> Groups[FactsT]:
         """Selects groups by a mask."""
         facts = self.facts[chosen[self.of]]

@@ -19,7 +19,7 @@ policy          a log counts as whole                             the price
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import Any, Protocol
@@ -30,6 +30,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
+from tracekit.checks.rules.sections import sections_of
 from tracekit.execution import Execution
 from tracekit.order.program import ProgramOrder
 from tracekit.order.recovered import own_components
@@ -52,6 +53,16 @@ def without_gaps(trace: Trace) -> Trace:
     """The trace without its cut ends and declared gaps. Use it on a part that is known to lack nothing."""
     outline = trace.outline and replace(trace.outline, missing={})
     return replace(trace, complete=True, run=replace(trace.run, coverage={}), outline=outline)
+
+
+def with_coverage_renamed(trace: Trace, renamed: Iterable[tuple[str, str]]) -> Trace:
+    """The trace with the declared coverage of each process under its new names. `renamed` has pairs (old, new)."""
+    coverage = trace.run.coverage
+    if not coverage:
+        return trace
+    return replace(
+        trace, run=replace(trace.run, coverage={new: coverage[old] for old, new in renamed if old in coverage})
+    )
 
 
 def whole_run(execution: Execution) -> Execution:
@@ -159,24 +170,33 @@ class Gaps:
         """
         if self.marked_complete:
             return None
-        process, messages = self.trace.process, self.execution.messages
-        contiguous = np.count_nonzero(np.diff(process)) + 1 == len(unique(process)) > 1
-        received_early = bool((messages.send_of[messages.receives] > messages.receives).any())
-        outline = self.trace.outline
-        if received_early or (outline.concatenated if outline else contiguous and not self._in_order_of_events):
+        messages, outline, sections = self.execution.messages, self.trace.outline, self.execution.derive(sections_of)
+        received_early = sections.any(messages.receives[messages.send_of[messages.receives] > messages.receives])
+        if received_early or (
+            outline.concatenated if outline else self._is_contiguous and not self._in_order_of_events
+        ):
             return _missing("the file is not marked complete, and its lines are not in event order")
         return None
+
+    @property
+    def _is_contiguous(self) -> bool:
+        """Whether there are several processes, and the rows of each follow each other."""
+        process, sections = self.trace.process, self.execution.derive(sections_of)
+        stretches = sections.count(np.flatnonzero(np.diff(process, prepend=-1)))
+        return bool(sections.agree((stretches == sections.count_distinct(process)) & (stretches > 1)))
 
     @property
     def _in_order_of_events(self) -> bool:
         """Whether one file's `index` has no gap, or else its times never go back. A lost end then comes last of all."""
         if len(self.trace.accounts) > 1:
             return False
+        sections = self.execution.derive(sections_of)
         for name in ("index", "true_time_ns", "time_ns"):
             column = self.trace.get(name)
-            if column is not None and column.texts is None and column.present.all():
+            if column is not None and column.texts is None and not sections.any(~column.present):
                 steps = np.diff(column.values)
-                return bool((steps == 1).all() if name == "index" else (steps >= 0).all())
+                out_of_order = 1 + np.flatnonzero(~(steps == 1 if name == "index" else steps >= 0))
+                return not sections.any(out_of_order[~isin(out_of_order, sections.bounds)])
         return False
 
     # Absent processes
@@ -371,6 +391,7 @@ class AssumedWhole:
 
     def __init__(self, timeline: Events) -> None:
         self.timeline, self.execution, self.gaps = timeline, timeline.execution, timeline.execution.derive(Gaps)
+        self.sections = self.execution.derive(sections_of)
 
     @cached_property
     def processes(self) -> Bool:
@@ -400,8 +421,10 @@ class AssumedWhole:
 
         A process that is declared to leave out nothing counts if any process has one.
         """
-        declared = _among(self.timeline.names, self.gaps.declared_all) & bool(events.any())
-        return self.processes & (self.timeline.shows(events) | declared)
+        shows = self.timeline.shows(events)
+        if self.gaps.declared_all and self.sections.any(events):
+            shows = shows | _among(self.timeline.names, self.gaps.declared_all)
+        return self.processes & shows
 
     def records_receipts(self, message: str, response: str = "") -> Bool:
         """Processes that appear to record every receipt of messages with this name."""
@@ -418,18 +441,18 @@ class AssumedWhole:
         sends, receives = timeline.kind(Kind.SEND), timeline.kind(Kind.RECEIVE)
         named, positions = timeline.named(message), np.full(len(processes), len(timeline.rows) + 1)
         sent, received = named & sends, named & receives
-        if not (sent | received).any():
+        if not self.sections.any(sent | received):
             return positions
         unrecorded = ~isin(processes, process[received])
         responses = timeline.named(response)
-        if responses.any():
-            responders = np.append(process[responses & sends], peer[responses & receives])
-            unrecorded &= isin(processes, responders) | (responders < 0).any()
+        if self.sections.any(responses) and not self.sections.any(responses & receives & (peer < 0)):
+            unrecorded &= isin(processes, np.append(process[responses & sends], peer[responses & receives]))
         # A send that is not recorded, or that names no receiver, may have gone to anyone at any time.
         senders, receivers = unique(process[sent]), unique(peer[sent])
-        if not len(senders) or (receivers < 0).any() or not isin(peer[received], senders).all():
-            return np.where(unrecorded, 0, positions)
-        if not self.processes[senders].all():
+        send_at, receive_at = np.flatnonzero(sent), np.flatnonzero(received)
+        unclear_sends = send_at[(peer[send_at] < 0) | ~self.processes[process[send_at]]]
+        unclear_receives = receive_at[~isin(peer[receive_at], senders)]
+        if not self.sections.any(send_at) or self.sections.any(np.append(unclear_sends, unclear_receives)):
             return np.where(unrecorded, 0, positions)
         for receiver in receivers[unrecorded[receivers] & (receivers < len(self.execution.trace.processes))]:
             to_receiver = np.flatnonzero(sent & (peer == receiver))

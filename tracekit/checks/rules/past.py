@@ -67,18 +67,19 @@ class Past:
         requests_unrecorded: bool = False,
     ) -> None:
         self.timeline = timeline
-        messages = timeline.execution.messages
+        messages, sections = timeline.execution.messages, timeline.sections
         receives = timeline.rows[timeline.kind(Kind.RECEIVE) & isin(timeline.process, members)]
         matched = messages.send_of[receives] >= 0
         unrecorded = tuple(name for request, name in responses.items() if self._is_unrecorded(request, name))
-        sound = bool(len(receives) and matched.all() and not len(messages.uncertain))
-        sound &= not requests_unrecorded and not len(timeline.execution.happens_before.unordered)
+        unclear = np.concatenate([receives[~matched], messages.uncertain, timeline.execution.happens_before.unordered])
+        any_matched = sections.any(receives[matched])
+        sound = any_matched and not requests_unrecorded and not sections.any(unclear)
         # The whole run may record the receipts that a part lacks. The recorder's order would then show too much.
         self._has_index = timeline.one_recorder
         if timeline.by_column and timeline.trace.whole.is_kind(Kind.RECEIVE).any():
             self._has_index = False
         self.by_messages = messages_only or (sound and not unrecorded) or not self._has_index
-        alone = self.by_messages and not matched.any() and len(members) <= 1
+        alone = self.by_messages and not any_matched and sections.agree(timeline.count_by_section(members) <= 1)
         self.whole = sound or alone or not self.by_messages
         self.unrecorded_responses = unrecorded if self.by_messages and not alone else ()
         limit = np.where(timeline.assumed_whole.processes, len(timeline.rows) + 1, 0)
@@ -89,7 +90,7 @@ class Past:
         if not self.whole and requests_unrecorded:
             sentence = f"{next(iter(responses))} is not recorded, nor is a total order (index)"
             self.why_no_order = Statement(Why.ORDER_UNKNOWN, sentence)
-        elif not self.whole and not matched.any():
+        elif not self.whole and not any_matched:
             sentence = "no message could be matched (message), and no total order (index) is recorded"
             self.why_no_order = Statement(Why.ORDER_UNKNOWN, sentence)
 

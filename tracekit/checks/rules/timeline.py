@@ -15,12 +15,14 @@ from typing import Any, Self
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, factorize, inverse_permutation, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, factorize, inverse_permutation, isin, order_by
+from tracekit.base.arrow_functions import call_function
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import with_subjects
 from tracekit.checks.rules import witness
 from tracekit.checks.rules.facts import FactsT
 from tracekit.checks.rules.gaps import AssumedWhole, DeclaredWhole, Gaps, whole_run
+from tracekit.checks.rules.sections import sections_of
 from tracekit.execution import Execution, transient
 from tracekit.results import Violation
 from tracekit.trace.columns import Column, ListColumn
@@ -51,6 +53,7 @@ class Timeline:
     rows, process: int64, shape (n,): the trace's row and the process at each position.
     first: bool, shape (n,): whether the event is its process's first.
     begin: int64, shape (n,): the position of the first event of the same process.
+    sections: the independent runs in the trace. Only the groups of Raft are ever more than one.
     """
 
     names_from: Sequence[str] = ("peer",)
@@ -61,6 +64,7 @@ class Timeline:
         self.execution, self.trace = execution, execution.trace
         self.rows = execution.program_order.rows
         self.process, self.begin, self.first = execution.derive(_by_position)
+        self.sections = execution.derive(sections_of)
 
     @property
     def positions(self) -> Int64:
@@ -163,8 +167,9 @@ class Timeline:
         if data is None or data.texts is not None or not self._everywhere("index"):
             return False
         index = self.numbers("index")
-        rises = bool((self.first[1:] | (index[1:] > index[:-1])).all())
-        return rises and len(unique(index)) == len(index)
+        if self.sections.any(~self.first & (index <= self.before(index))):
+            return False
+        return bool(self.sections.agree(self.sections.count_distinct(index) == np.diff(self.sections.bounds)))
 
     @cached_property
     def time_rank(self) -> Int64:
@@ -177,7 +182,9 @@ class Timeline:
         return rank if bool((self.first[1:] | (np.diff(rank) > 0)).all()) else rank[:0]
 
     def _everywhere(self, column: str) -> bool:
-        return all(bool(trace.columns[column].present.all()) for trace in (self.trace, self.trace.whole))
+        if self.sections.any(~self.trace.columns[column].present):
+            return False
+        return bool(self.trace.whole.columns[column].present.all())
 
     # Processes. A process's code is its index in `names`.
 
@@ -191,6 +198,15 @@ class Timeline:
     def codes(self) -> dict[str, int]:
         """The code of each process, by name."""
         return {name: code for code, name in enumerate(self.names)}
+
+    @cached_property
+    def section_of_name(self) -> Int64:
+        """Shape (names,): the section of each process."""
+        return self.sections.of_names(self.names)
+
+    def count_by_section(self, processes: Int64) -> Int64:
+        """Shape (sections,): how many of these processes each section has."""
+        return np.bincount(self.section_of_name[processes], minlength=len(self.sections))
 
     @cached_property
     def byzantine(self) -> tuple[str, ...]:
@@ -320,10 +336,13 @@ class Timeline:
         if commands is None or indices is None or indices.texts is not None:
             return ()
         rows = np.flatnonzero(commands.present & indices.present)
-        if len(rows) < 2 or str(commands.at(rows[0])) != str(indices.at(rows[0])):
+        firsts = self.sections.lowest(rows, rows)
+        begins_alike = [row >= 0 and str(commands.at(row)) == str(indices.at(row)) for row in firsts.tolist()]
+        if not self.sections.agree((self.sections.count(rows) >= 2) & np.array(begins_alike)):
             return ()
         command_texts, index_texts = (column.take(rows).to_arrow().cast("string") for column in (commands, indices))
-        if not command_texts.equals(index_texts):
+        differs = call_function("not_equal", [command_texts, index_texts]).to_numpy(zero_copy_only=False)
+        if self.sections.any(rows[differs]):
             return ()
         return (Statement(Why.NOTHING_EXAMINED, f"{command} always equals {index}, so no two commands can differ"),)
 

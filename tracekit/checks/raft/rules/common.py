@@ -10,7 +10,8 @@ from typing import Any
 from tracekit.base.arrays import Int64
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
-from tracekit.checks.raft.groups import has_only_elections, in_each_group
+from tracekit.checks.raft.each_group import in_each_group
+from tracekit.checks.raft.groups import has_only_elections
 from tracekit.checks.raft.state import STATE, occurs
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.check import CheckFunction
@@ -29,8 +30,9 @@ OTHER_CHANGES = Statement(
 
 
 def raft_rule(name: str, unit: str, *needs: str, **more: Any) -> Callable[[Callable[[Raft], Finding]], CheckFunction]:
-    """Registers a rule, which sees one Raft group at a time. See `rule` for the parameters.
+    """Registers a rule, which judges each Raft group on its own. See `rule` for the parameters.
 
+    Its view may hold several groups, so it must follow `tracekit.checks.rules.sections`. It describes only one.
     A rule that judges leaders in their terms lists the role in `reads`.
     """
     needs_logs, has_events = LOG in needs or COMMIT in needs, more.pop("applies", occurs(STATE, "raft."))

@@ -6,7 +6,6 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import isin
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.rules.common import (
     COMMIT,
@@ -37,8 +36,9 @@ def snapshot_safety(raft: Raft) -> Finding:
 
     def disputed(facts: Any, column: str) -> Any:
         """Which snapshots disagree in this column with another fact about the same index."""
-        groups = facts.per("index")
-        return isin(snapshots.index, groups.where(groups.differ(column)).facts.index) & (snapshots.columns[column] >= 0)
+        alike = facts.per("group", "index")
+        conflicting = alike.where(alike.differ(column)).facts
+        return snapshots.among(conflicting, "group", "index") & (snapshots.columns[column] >= 0)
 
     kinds = {
         "snapshot-goes-back": (progress.at >= 0) & ~raft.may_have_restarted(snapshots.at),
@@ -87,5 +87,5 @@ def snapshot_safety(raft: Raft) -> Finding:
         describe,
         Statement(Why.EVENTS_MISSING, "it is not recorded whether its entries were already committed"),
         certain=disputed(claims[claims.stated], "term") | kinds["snapshots-differ"],
-        rests_on=() if snapshots.taken.all() else raft.logs.past.rests_on,
+        rests_on=raft.logs.past.rests_on if raft.sections.any(snapshots.at[~snapshots.taken]) else (),
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import isin, order_by, unique
+from tracekit.base.arrays import isin, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.raft.hearsay import known_leaders
@@ -40,8 +40,10 @@ def term_monotonic(raft: Raft) -> Finding:
             facts={"process": name, "from": old[at], "to": term[at], "restart": again},
         )
 
-    compared = bool(((term >= 0) & (old >= 0)).any())
-    return Finding(len(unique(term[term >= 0])) if compared else 0, fell, describe, lambda: fell, locate=np.array)
+    stated = np.flatnonzero(term >= 0)
+    terms = raft.sections.count_distinct(term[stated], stated)
+    compared = raft.sections.having((term >= 0) & (old >= 0))
+    return Finding(int(terms[compared].sum()), fell, describe, lambda: fell, locate=np.array)
 
 
 @raft_rule("raft.election-safety", "election", TERM, ROLE, method="leaders by term", reads=())
@@ -67,7 +69,7 @@ def election_safety(raft: Raft) -> Finding:
     known = known_leaders(raft)
     return one(
         "process",
-        per=["term"],
+        per=["group", "term"],
         of=known,
         describe=describe,
         examined=len(known),
@@ -119,7 +121,7 @@ def one_vote_per_term(raft: Raft) -> Finding:
 def leader_quorum(raft: Raft) -> Finding:
     """5.2: a candidate wins an election if it receives votes from a majority of the servers for the same term."""
     won = raft.leaders[raft.leaders.won].by("term")
-    if len(raft.leaders) and not len(won):
+    if raft.sections.agree(raft.sections.having(raft.leaders.at) & ~raft.sections.having(won.at)):
         return Finding(
             0, reasons=(Statement(Why.EVENTS_MISSING, "every leader was already leading when its log began"),)
         )

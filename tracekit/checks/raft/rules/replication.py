@@ -6,7 +6,6 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, count, listed
 from tracekit.checks.raft.logs import SHORT, Entries
@@ -52,7 +51,7 @@ def leader_append_only(raft: Raft) -> Finding:
             facts={"leader": name, "term": term, "index": index},
         )  # fmt: skip
 
-    unstated = len(changes) > 0 and not changes.listed.any()
+    unstated = (raft.sections.having(changes.at) & ~raft.sections.having(changes.at[changes.listed > 0])).any()
     return every(
         rewrites,
         answer(False, own | logs.kept(rewrites.at)),
@@ -109,7 +108,7 @@ def truncate_on_conflict(raft: Raft) -> Finding:
 def log_matching(raft: Raft) -> Finding:
     """5.3: if two entries in different logs have the same index and term, then they store the same command, and the
     logs are identical in all preceding entries."""
-    entries = raft.logs.all
+    entries, same_entry = raft.logs.all, ["group", "index", "term"]
 
     def describe(alike: Entries) -> Violation:
         which, pair = first_difference(alike, "command", "previous_term")
@@ -132,13 +131,14 @@ def log_matching(raft: Raft) -> Finding:
         """Different commands are always certain; different predecessors only if the same events list them."""
         inner = entries[entries.inner]
         return [
-            *one("command", per=["index", "term"], of=entries, describe=describe).broken,
-            *one("previous_term", per=["index", "term"], of=inner, describe=describe).broken,
+            *one("command", per=same_entry, of=entries, describe=describe).broken,
+            *one("previous_term", per=same_entry, of=inner, describe=describe).broken,
         ]
 
     reasons = without_commands(entries.command, "raft.entry_digests")
-    finding = one("command", "previous_term", per=["index", "term"], of=entries, describe=describe, reasons=reasons)
-    several_logs = len(unique(raft.process[raft.logs.changes.at])) > 1
+    finding = one("command", "previous_term", per=same_entry, of=entries, describe=describe, reasons=reasons)
+    changed = raft.logs.changes.at
+    several_logs = raft.sections.agree(raft.sections.count_distinct(raft.process[changed], changed) > 1)
     return replace(finding, certain=proven, examined=finding.examined if several_logs or len(finding.broken) else 0)
 
 
@@ -160,6 +160,7 @@ def commit_index_monotonic(raft: Raft) -> Finding:
             facts={"process": name, "from": old[at], "to": new[at], "term": raft.term[at]},
         )
 
+    commits = np.flatnonzero((judged & (new != old)) | ((old < 0) & (new > 0)))
     went_on = raft.still_leads[falls.at] & raft.present(ROLE)[falls.at] & raft.present(TERM)[falls.at]
     return every(
         falls,
@@ -171,7 +172,7 @@ def commit_index_monotonic(raft: Raft) -> Finding:
             "start)",
         ),
         certain=went_on,
-        examined=int((judged & (new != old)).sum() + ((old < 0) & (new > 0)).sum()) if judged.any() else 0,
+        examined=int(raft.sections.count(commits)[raft.sections.having(judged)].sum()),
     )
 
 

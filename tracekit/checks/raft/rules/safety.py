@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, listed
 from tracekit.checks.raft.damage import damage_of
@@ -117,10 +116,12 @@ def commit_current_term(raft: Raft) -> Finding:
 )  # fmt: skip
 def leader_completeness(raft: Raft) -> Finding:
     """5.4: if an entry is committed in a term, it is present in the logs of the leaders of all higher terms."""
-    logs, leaders = raft.logs, raft.leaders.by("term")
-    known = logs.committed[raft.term[logs.committed.at] >= 0].by("term")
-    if not len(known) or not len(leaders):
-        roles = () if (raft.role >= 0).any() else missing_fields(raft.execution, ROLE)  # Names may give the roles.
+    logs, leaders = raft.logs, raft.leaders.by("group", "term")
+    known = logs.committed[raft.term[logs.committed.at] >= 0].by("group", "term")
+    if not raft.sections.agree(raft.sections.having(known.at) & raft.sections.having(leaders.at)):
+        roles = (
+            () if raft.sections.any(raft.role >= 0) else missing_fields(raft.execution, ROLE)
+        )  # Names may give the roles.
         return Finding(0, reasons=raft.unreadable(ROLE) or roles)
     lacks, head, full = logs.first_missing(leaders, known)
 
@@ -161,9 +162,10 @@ def state_machine_safety(raft: Raft) -> Finding:
     """5.4.3: if a server has applied a log entry at a given index, no other server ever applies another one there."""
     applied = is_recorded(raft.execution, "raft.apply_index")
     in_other_parts = raft.sample is not None and raft.appliers > 1
-    if applied and not in_other_parts and len(unique(raft.applied.index)) == len(raft.applied):
+    indexes = raft.sections.count_distinct(raft.applied.index, raft.applied.at)
+    if applied and not in_other_parts and raft.sections.agree(indexes == raft.sections.count(raft.applied.at)):
         # No two applications can be compared.
-        applied = not len(raft.logs.committed_entries)
+        applied = not raft.sections.any(raft.logs.committed_entries.at)
     entries = raft.applied if applied else raft.logs.committed_entries
 
     def describe(alike: Applied) -> Violation:
@@ -184,13 +186,15 @@ def state_machine_safety(raft: Raft) -> Finding:
             rivals=pair.at,
         )
 
+    if raft.sections.any(entries.at[entries.command < 0]):
+        reasons = without_commands(entries.command, *("raft.entry_digests",) * (not applied), "raft.apply_digest")
+    else:
+        reasons = raft.merely_counts("raft.apply_digest", "raft.apply_index")
     return one(
-        "term", "command", per=["index"], of=entries, among=(raft.process[entries.at], "index") if applied else None,
-        describe=describe, examined=len(entries),
+        "term", "command", per=["group", "index"], of=entries,
+        among=(raft.process[entries.at], "index") if applied else None, describe=describe, examined=len(entries),
         certain=np.full(len(entries), applied), rests_on=() if applied else raft.logs.rests_on,
-        reasons=without_commands(entries.command, *("raft.entry_digests",) * (not applied), "raft.apply_digest")
-        or raft.merely_counts("raft.apply_digest", "raft.apply_index"),
-        unit=f"{'applied' if applied else 'committed'} entry",
+        reasons=reasons, unit=f"{'applied' if applied else 'committed'} entry",
         method="entries applied, by index" if applied
         else "committed entries, by index, since no applied entries can be compared",
     )  # fmt: skip

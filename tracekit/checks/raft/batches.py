@@ -1,0 +1,316 @@
+"""Puts many Raft groups into one view, because building a view costs far more than judging a small group.
+
+Each group becomes a section of the batch's trace (`tracekit.checks.rules.sections`), with processes and messages of its
+own. Only groups that record the same sorts of things share a batch, and a batch falls apart if its groups turn out to
+differ in another way. A batch of one group keeps its names, so only that one can describe a violation.
+"""
+
+from __future__ import annotations
+
+import heapq
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import cached_property
+from itertools import pairwise
+from typing import TypeVar
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by
+from tracekit.checks.raft.groups import GROUP, Group, groups_of
+from tracekit.checks.raft.state import MESSAGES
+from tracekit.checks.raft.view import Raft
+from tracekit.checks.rules.facts import expand_ranges
+from tracekit.checks.rules.gaps import with_coverage_renamed
+from tracekit.checks.rules.sections import Sections, SectionsDiffer, name_in_section, sections_of
+from tracekit.execution import Execution, Options, transient
+from tracekit.trace.columns import AnyColumn, Column, ListColumn
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+T = TypeVar("T")
+
+MAX_CELLS = 6_000_000
+"""The most rows times processes of a batch. Vector clocks and quorums have a cell for every process of a trace."""
+SHARED_FIELDS = ("name", "message", "peer", "index", "time_ns", "true_time_ns", "fault.process")
+"""The fields that rules read besides Raft's own."""
+PROCESS_FIELDS = (*Raft.names_from, "fault.process")
+"""The fields whose strings are names of processes."""
+CONFIGURATIONS = "raft.entry_configurations"
+NAME_IN_CONFIGURATION = re.compile(r"[^\s/]+")
+
+
+class Batch:
+    """Some groups of a run, in the run's order.
+
+    Attributes
+    ----------
+    numbers: the index of each group among all groups of the run.
+    trace: the rows of one group after another. Its `kept` has their rows in the run.
+    sections: where each group lies in `trace`, and in the view.
+    """
+
+    def __init__(self, numbers: Int64, trace: Trace, sections: Sections, options: Options) -> None:
+        self.numbers, self.trace, self.sections, self._options = numbers, trace, sections, options
+
+    def __len__(self) -> int:
+        return len(self.numbers)
+
+    def __lt__(self, other: Batch) -> bool:
+        return bool(self.numbers[0] < other.numbers[0])
+
+    @cached_property
+    def raft(self) -> Raft:
+        """The view of all its groups."""
+        if len(self) == 1:
+            return Raft(Execution(_as_run(_alone(self.trace)), self._options))
+        execution = Execution(_as_run(_side_by_side(self.trace, self.sections)), self._options)
+        return Raft(execution.assuming(sections_of, value=self.sections))
+
+    def rows_in_run(self, at: Int64) -> Int64:
+        """The run's rows at some positions of the view."""
+        assert self.trace.kept is not None, "the trace is a selection"
+        return self.trace.kept[self.raft.rows[at]]
+
+    def split(self, labels: Int64) -> list[Batch]:
+        """One batch for each label. `labels` has one for each group."""
+        return [self._select(chosen) for chosen in _positions_by_label(labels)]
+
+    def _select(self, chosen: Int64) -> Batch:
+        begins, ends = self.sections.bounds[chosen], self.sections.bounds[chosen + 1]
+        sections = Sections(np.append(0, np.cumsum(ends - begins)))
+        return Batch(self.numbers[chosen], self.trace.select(expand_ranges(begins, ends)[1]), sections, self._options)
+
+
+@transient
+class Batches:
+    """All groups of a run, in batches. Get them with ``execution.derive(Batches)``.
+
+    groups: see `groups_of`. If there are none, there are no batches either.
+    """
+
+    def __init__(self, execution: Execution) -> None:
+        self.groups = execution.derive(groups_of)
+        self._batches = sorted(_first_batches(execution, self.groups)) if self.groups else []
+
+    def map(self, function: Callable[[Batch], T]) -> list[tuple[Batch, T]]:
+        """Calls a function on each batch, in the order of their first groups.
+
+        Where it raises `SectionsDiffer`, the batch is split for good, and the function is called on the pieces.
+        """
+        waiting, results = list(self._batches), []
+        while waiting:
+            batch = heapq.heappop(waiting)
+            try:
+                results.append((batch, function(batch)))
+            except SectionsDiffer as differ:
+                for piece in batch.split(differ.answers.astype(np.int64)):
+                    heapq.heappush(waiting, piece)
+        self._batches = [batch for batch, _ in results]
+        return results
+
+    def first_group(self) -> Batch:
+        """The run's first group, alone."""
+        first = self._batches[0]
+        if len(first) > 1:
+            self._batches = sorted([*first.split(np.minimum(np.arange(len(first)), 1)), *self._batches[1:]])
+        return self._batches[0]
+
+
+# Which groups go together
+
+
+def _first_batches(execution: Execution, groups: list[Group]) -> Iterator[Batch]:
+    """Sorts the groups by what they record, and cuts each sort into batches."""
+    trace = replace(execution.trace, kept=None)
+    sizes = np.array([len(group.rows) for group in groups])
+    rows = np.concatenate([group.rows for group in groups])
+    sections = Sections(np.append(0, np.cumsum(sizes)))
+
+    def having(events: Bool) -> Bool:
+        return sections.having(events[rows])
+
+    sort = combine_codes(*(having(events).astype(np.int8) for events in _sorts_of_events(trace)))
+    stands_alone = np.full(len(groups), "" in trace.processes)  # An empty name also stands for nobody.
+    if _has_order_without_ids(trace):
+        stands_alone |= ~having(_has_message_id(trace))
+    sort = np.where(stands_alone, -1 - np.arange(len(groups)), sort)
+
+    # Each group gets all of the run's processes if they are the components of vector clocks.
+    widths = np.full(len(groups), len(trace.processes))
+    if "vclock" not in trace:
+        widths = sections.count_distinct(trace.process[rows])
+    batches = [batch for alike in _positions_by_label(sort) for batch in _cut_to_size(alike, sizes, widths)]
+
+    # The columns are read once, since reading a packed one takes as long for a few rows as for all.
+    in_batches = trace.select(np.concatenate([groups[number].rows for batch in batches for number in batch]))
+    begin = 0
+    for batch in batches:
+        bounds = np.append(0, np.cumsum(sizes[batch]))
+        end = begin + int(bounds[-1])
+        yield Batch(batch, in_batches.select(slice(begin, end)), Sections(bounds), execution.options)
+        begin = end
+
+
+def _sorts_of_events(trace: Trace) -> Iterator[Bool]:
+    """The events about which rules ask the trace itself, rather than its sections, whether there are any."""
+    is_receive = trace.is_kind(Kind.RECEIVE)
+    yield is_receive
+    for name in sorted(trace.names.intersection(MESSAGES)):
+        is_named = trace.named(name)
+        yield is_named
+        yield is_named & is_receive
+    for column in _fields_of_rules(trace).values():
+        yield column.present
+        if isinstance(column, Column) and column.texts is not None and (blank := column.code("")) >= 0:
+            yield column.present & (column.values != blank)
+    yield _has_text(trace, "raft.effective", lambda text: text != "apply")
+    yield _has_text(trace, CONFIGURATIONS, bool)
+    yield _has_text(trace, CONFIGURATIONS, lambda text: bool(text.partition("/")[2].strip()))
+
+
+def _fields_of_rules(trace: Trace) -> dict[str, AnyColumn]:
+    names = [name for name in trace.columns if name in SHARED_FIELDS or name.startswith("raft.")]
+    return {name: trace.columns[name] for name in names if name != GROUP}
+
+
+def _has_text(trace: Trace, field: str, is_wanted: Callable[[str], bool]) -> Bool:
+    """Which events have such a string in a field, or in its list."""
+    column, has_text = trace.columns.get(field), np.zeros(len(trace), np.bool_)
+    cells = column.items if isinstance(column, ListColumn) else column
+    if column is None or not isinstance(cells, Column) or cells.texts is None:
+        return has_text
+    wanted = [code for code, text in enumerate(cells.texts.to_pylist()) if is_wanted(text or "")]
+    has_text[_rows_of_cells(column)[isin(cells.values, wanted)]] = True
+    return has_text
+
+
+def _rows_of_cells(column: AnyColumn) -> Int64:
+    """The row of each value of a column, or of each item of its lists."""
+    rows = np.arange(len(column))
+    return np.repeat(rows, np.diff(column.offsets)) if isinstance(column, ListColumn) else rows
+
+
+def _has_order_without_ids(trace: Trace) -> bool:
+    """Whether vector clocks or declared channels order the events of a group that has no message ids."""
+    channels = trace.run.channels
+    return "vclock" in trace or bool(channels.get("fifo") and channels.get("reliable"))
+
+
+def _has_message_id(trace: Trace) -> Bool:
+    ids = trace.get("message")
+    if ids is None:
+        return np.zeros(len(trace), np.bool_)
+    has_id = ids.present & trace.is_kind(Kind.SEND, Kind.RECEIVE)
+    return has_id if ids.texts is None else has_id & (ids.values != ids.code(""))
+
+
+def _positions_by_label(labels: Int64) -> list[Int64]:
+    order = order_by(labels)
+    return np.split(order, 1 + np.flatnonzero(np.diff(labels[order])))
+
+
+def _cut_to_size(numbers: Int64, sizes: Int64, widths: Int64) -> list[Int64]:
+    """Cuts a list of groups into batches of at most `MAX_CELLS`, or else of one group."""
+    cuts, rows, processes = [0], 0, 0
+    for at, (size, width) in enumerate(zip(sizes[numbers].tolist(), widths[numbers].tolist(), strict=True)):
+        if rows and (rows + size) * (processes + width) > MAX_CELLS:
+            cuts.append(at)
+            rows = processes = 0
+        rows += size
+        processes += width
+    return [numbers[begin:end] for begin, end in pairwise([*cuts, len(numbers)])]
+
+
+# The trace that the rules see
+
+
+def _as_run(trace: Trace) -> Trace:
+    """Makes some groups a run of their own. The number of servers is not the size of a group."""
+    trace = replace(trace, run=replace(trace.run, n=None))
+    if trace.outline is None:
+        return trace
+    # No cut divides a group, so its own rows show what it records.
+    return replace(trace, outline=replace(trace.outline, sample=replace(trace, outline=None)))
+
+
+def _alone(trace: Trace) -> Trace:
+    """The trace of one group. It forgets the other processes and strings, which may be thousands."""
+    trace = replace(trace, columns={name: _compact(column) for name, column in trace.columns.items()})
+    if "vclock" in trace:
+        return trace
+    codes, process = factorize(trace.process)
+    processes = tuple(trace.processes[code] for code in codes.tolist())
+    components = min(trace.components, len(processes))
+    return replace(trace, processes=processes, components=components, process=process.astype(np.int32))
+
+
+def _compact(column: AnyColumn) -> AnyColumn:
+    if isinstance(column, ListColumn):
+        return replace(column, items=_compact_texts(column.items)) if isinstance(column.items, Column) else column
+    return _compact_texts(column)
+
+
+def _compact_texts(column: Column) -> Column:
+    if column.texts is None:
+        return column
+    at = np.flatnonzero(column.values >= 0)
+    codes = np.full(len(column), -1, np.int32)
+    used, codes[at] = factorize(column.values[at])
+    return Column(codes, column.valid, column.texts.take(used))
+
+
+def _side_by_side(trace: Trace, sections: Sections) -> Trace:
+    """The trace of several groups, in which each has processes and message ids of its own."""
+    section, width = sections.of(np.arange(len(trace))), len(trace.processes)
+    process = section * width + trace.process
+    members = np.arange(len(sections) * width)
+    if "vclock" not in trace:
+        members, process = factorize(process)
+    processes = tuple(name_in_section(code // width, trace.processes[code % width]) for code in members.tolist())
+    columns = {name: _in_sections(name, column, section) for name, column in _fields_of_rules(trace).items()}
+    together = replace(
+        trace, processes=processes, components=0, process=process.astype(np.int32), columns=columns,
+        run=replace(trace.run, other={}),
+    )  # fmt: skip
+    return with_coverage_renamed(together, ((sections.own_name(name), name) for name in _all_names(together)))
+
+
+def _all_names(trace: Trace) -> Iterator[str]:
+    """The processes that have events or are mentioned. They are looked for only if somebody asks."""
+    yield from Raft(Execution(trace)).names
+
+
+def _in_sections(field: str, column: AnyColumn, section: Int64) -> AnyColumn:
+    """A column in which no name or message id occurs in two sections. `section` has the section of each row."""
+    if field == "message" and isinstance(column, Column):
+        return Column(factorize(combine_codes(section, factorize(column.values)[1]))[1], column.valid)
+    if field not in (*PROCESS_FIELDS, CONFIGURATIONS):
+        return _compact(column)
+    rename = _rename_configuration if field == CONFIGURATIONS else name_in_section
+    if isinstance(column, Column):
+        return _rename(column, section, rename)
+    if not isinstance(column.items, Column):
+        return column
+    return replace(column, items=_rename(column.items, section[_rows_of_cells(column)], rename))
+
+
+def _rename_configuration(section: int, text: str) -> str:
+    return NAME_IN_CONFIGURATION.sub(lambda name: name_in_section(section, name[0]), text)
+
+
+def _rename(column: Column, section: Int64, rename: Callable[[int, str], str]) -> Column:
+    """Renames each string for its section. The empty string stays as it is."""
+    column = _compact_texts(column)
+    if column.texts is None:
+        return column
+    texts, at = column.texts.to_pylist(), np.flatnonzero(column.values >= 0)
+    old = column.values[at]
+    owner = np.where(old == column.code(""), 0, section[at])
+    codes = np.full(len(column), -1, np.int32)
+    pairs, codes[at] = factorize(owner * len(texts) + old)
+    used = (divmod(pair, len(texts)) for pair in pairs.tolist())
+    renamed = [texts[code] and rename(number, texts[code]) for number, code in used]
+    return Column(codes, column.valid, pa.array(renamed, pa.string()))

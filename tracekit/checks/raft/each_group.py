@@ -1,0 +1,132 @@
+"""Applies a rule to every Raft group of a run, and combines what it finds.
+
+The result is the same as if each group were judged alone. A batch of groups yields only counts and undecided cases.
+Whatever has to be put into words, a violation or a new reason, comes from the view of a single group.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import wraps
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, order_by
+from tracekit.base.statements import Assumed, Statement, Why, code_of
+from tracekit.checks.raft.batches import Batch, Batches
+from tracekit.checks.raft.groups import Group, event_without_group, has_only_elections
+from tracekit.checks.raft.view import Raft
+from tracekit.checks.rules.facts import Groups
+from tracekit.checks.rules.rule import Finding
+from tracekit.checks.rules.sections import SectionsDiffer
+from tracekit.results import Violation
+
+WIPED = Statement(
+    Assumed.READER, "a server that restarts without its state was reset on purpose, so its terms start over (assumed)"
+)
+
+Findings = Sequence[tuple[Batch, Finding]]
+"""What a rule found in each batch, in the order of their first groups."""
+
+
+def in_each_group(judge: Callable[[Raft], Finding], needs_logs: bool) -> Callable[[Raft], Finding]:
+    """Makes a rule about one group a rule about all groups of a run."""
+
+    @wraps(judge)
+    def judge_all(whole: Raft) -> Finding:
+        batches = whole.execution.derive(Batches)
+        if not batches.groups:
+            return judge(whole)
+        if needs_logs and has_only_elections(whole.trace):
+            first = batches.first_group()  # All of them lack the same fields.
+            return _combine(whole, batches.groups[:1], [(first, judge(first.raft))])
+        return _combine(whole, batches.groups, _judge_batches(batches, judge))
+
+    return judge_all
+
+
+def _judge_batches(batches: Batches, judge: Callable[[Raft], Finding]) -> Findings:
+    """Singles out the groups that break the rule, and the first group that has each sort of reason."""
+    known_reasons: set[object] = set()
+
+    def judge_batch(batch: Batch) -> Finding:
+        finding = judge(batch.raft)
+        reasons = {code_of(reason) for reason in finding.reasons}
+        sections = np.arange(len(batch))
+        if len(batch) == 1:
+            known_reasons.update(reasons)
+        elif len(finding.broken):
+            raise SectionsDiffer(np.where(batch.sections.having(_locate_broken(finding)), sections, -1))
+        elif not reasons <= known_reasons:
+            raise SectionsDiffer(sections < len(batch) // 2)
+        return finding
+
+    return batches.map(judge_batch)
+
+
+def _locate_broken(finding: Finding) -> Int64:
+    if isinstance(finding.broken, Groups):
+        at: Int64 = finding.broken.facts.at
+        return at
+    assert finding.locate is not None, "a rule of Raft says where it is broken"
+    return finding.locate(finding.broken)
+
+
+def _combine(whole: Raft, groups: Sequence[Group], findings: Findings) -> Finding:
+    alone = [(groups[batch.numbers[0]], finding) for batch, finding in findings if len(batch) == 1]
+    examined = sum(finding.examined for _, finding in findings)
+    undecided, why = _undecided(whole, findings)
+    doubt = next((finding.doubt for _, finding in findings if finding.doubt), None)
+    return Finding(
+        examined,
+        [(group, finding, case) for group, finding in alone for case in finding.broken],
+        _describe,
+        lambda: [(group, finding, case) for group, finding in alone for case in finding.certain()],
+        undecided=undecided,
+        why=why,
+        reasons=_first_reasons(alone, examined),
+        doubt=whole.execution.derive(event_without_group) or doubt,
+        rests_on=(*_assumptions(findings), *([WIPED] if any(group.is_wiped for group in groups) else [])),
+        method=findings[0][1].method,
+        unit=findings[0][1].unit,
+    )
+
+
+def _describe(case: tuple[Group, Finding, object]) -> Violation:
+    group, finding, broken = case
+    assert finding.describe is not None, "a finding with broken cases describes them"
+    violation = finding.describe(broken)
+    if not group.name:
+        return violation
+    summary = f"In group {group.name}: {violation.summary}"
+    return replace(violation, summary=summary, facts={**violation.facts, "group": group.name})
+
+
+def _undecided(whole: Raft, findings: Findings) -> tuple[Int64, Statement | None]:
+    """The positions of the undecided cases in the run, group by group, and what is missing at the first."""
+    findings = [(batch, finding) for batch, finding in findings if len(finding.undecided)]
+    if not findings:
+        return np.empty(0, np.int64), None
+    rows = [batch.rows_in_run(finding.undecided) for batch, finding in findings]
+    numbers = [batch.numbers[batch.sections.of(finding.undecided)] for batch, finding in findings]
+    _, first = findings[int(np.argmin([some.min() for some in numbers]))]
+    return whole.positions[np.concatenate(rows)[order_by(np.concatenate(numbers))]], first.why
+
+
+def _first_reasons(alone: Sequence[tuple[Group, Finding]], examined: int) -> tuple[Statement, ...]:
+    """Each sort of reason, in the words of the first group that has it."""
+    reasons: dict[object, Statement] = {}
+    for group, finding in alone:
+        for reason in finding.reasons:
+            if not (examined and code_of(reason) is Why.NOTHING_EXAMINED):
+                named = reason.reworded(f"in group {group.name}, {reason}") if group.name else reason
+                reasons.setdefault(code_of(reason), named)
+    return tuple(reasons.values())
+
+
+def _assumptions(findings: Findings) -> list[Statement]:
+    """Each sort of assumption, in the words of the last group that makes it."""
+    by_last_group = sorted(findings, key=lambda pair: int(pair[0].numbers[-1]))
+    by_code = {code_of(one): one for _, finding in (*findings, *by_last_group) for one in finding.rests_on}
+    return list(by_code.values())
