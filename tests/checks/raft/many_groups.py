@@ -52,6 +52,9 @@ def draw_damage(random: Random) -> Callable[[list[Row]], list[Row]]:
     def changed(change: Callable[[Row], Row]) -> Callable[[list[Row]], list[Row]]:
         return lambda rows: [change(row) if random.random() < share else row for row in rows]
 
+    def merely_counted(row: Row) -> Row:
+        return row | {"raft.apply_digest": str(row["raft.apply_index"])} if "raft.apply_index" in row else row
+
     def killed(rows: list[Row]) -> list[Row]:
         kill = {"process": "nemesis", "kind": "fault", "name": "fault.kill", "fault.process": server}
         return rows + [kill | {"time_ns": random.randrange(10 * len(rows))} for _ in range(2)]
@@ -63,7 +66,7 @@ def draw_damage(random: Random) -> Callable[[list[Row]], list[Row]]:
         changed(lambda row: row | {"time_ns": random.randrange(1000), "index": random.randrange(1000)}),
         changed(lambda row: row | {"raft.commit": row.get("raft.commit", 0) + 1}),
         changed(lambda row: row | {"raft.role": "learner"} if row["process"] == server else row),
-        changed(lambda row: row | {"raft.apply_digest": str(row["raft.apply_index"])} if "raft.apply_index" in row else row),
+        changed(merely_counted),
         lambda rows: [row for row in rows if row["name"] != f"raft.{name}" or row["kind"] not in kinds],
         lambda rows: [row for row in rows if random.random() > 0.05],
         lambda rows: [row for row in rows if row["process"] != server],

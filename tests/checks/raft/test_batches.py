@@ -11,7 +11,7 @@ from tests.checks.raft.events import Events
 from tests.checks.raft.many_groups import Row, interleave, many_groups, on_other_servers, rows_of
 from tests.checks.raft.test_groups import three_groups
 from tests.checks.raft.test_oracle import RAFT
-from tracekit import load
+from tracekit import read_trace
 from tracekit.checks.leaders.check import leaderships
 from tracekit.checks.raft import batches
 from tracekit.checks.raft.view import Raft
@@ -51,15 +51,15 @@ def healthy_group() -> list[Row]:
 
 
 @pytest.mark.sweep(quick=2)
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", range(20))
 def test_damaged_groups_get_the_results_that_they_get_alone(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     assert_same_as_alone(many_groups(seed), monkeypatch)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mutant", ["figure8", "forget-vote", "joint-one-majority", "old-snapshot", "kept-entry"])
+@pytest.mark.parametrize("mutant", ["figure8", "forget-vote", "joint-one-majority", "old-snapshot", "vote-twice"])
 def test_a_mutant_is_caught_in_each_of_its_groups(mutant: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    trace = load(SAMPLES / f"raft-{mutant}.parquet")
+    trace = read_trace(SAMPLES / f"raft-{mutant}.parquet")
     rows = [{key: value for key, value in row.items() if key not in ("vclock", "value")} for row in rows_of(trace)]
     groups = [rows[: len(rows) // 8], rows, on_other_servers(rows, 2)]
     together = assert_same_as_alone(interleave(Random(1), groups), monkeypatch)

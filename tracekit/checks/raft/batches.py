@@ -32,7 +32,7 @@ from tracekit.trace.trace import Trace
 
 T = TypeVar("T")
 
-MAX_CELLS = 6_000_000
+MAX_CELLS = 4_000_000
 """The most rows times processes of a batch. Vector clocks and quorums have a cell for every process of a trace."""
 SHARED_FIELDS = ("name", "message", "peer", "index", "time_ns", "true_time_ns", "fault.process")
 """The fields that rules read besides Raft's own."""
@@ -64,9 +64,8 @@ class Batch:
     @cached_property
     def raft(self) -> Raft:
         """The view of all its groups."""
-        if len(self) == 1:
-            return Raft(Execution(_as_run(_alone(self.trace)), self._options))
-        execution = Execution(_as_run(_side_by_side(self.trace, self.sections)), self._options)
+        trace = _alone(self.trace) if len(self) == 1 else _side_by_side(self.trace, self.sections)
+        execution = Execution(_as_run(trace), self._options)
         return Raft(execution.assuming(sections_of, value=self.sections))
 
     def rows_in_run(self, at: Int64) -> Int64:
@@ -80,7 +79,7 @@ class Batch:
 
     def _select(self, chosen: Int64) -> Batch:
         begins, ends = self.sections.bounds[chosen], self.sections.bounds[chosen + 1]
-        sections = Sections(np.append(0, np.cumsum(ends - begins)))
+        sections = Sections(np.append(0, np.cumsum(ends - begins)), self.sections.work)
         return Batch(self.numbers[chosen], self.trace.select(expand_ranges(begins, ends)[1]), sections, self._options)
 
 
@@ -127,7 +126,7 @@ def _first_batches(execution: Execution, groups: list[Group]) -> Iterator[Batch]
     trace = replace(execution.trace, kept=None)
     sizes = np.array([len(group.rows) for group in groups])
     rows = np.concatenate([group.rows for group in groups])
-    sections = Sections(np.append(0, np.cumsum(sizes)))
+    sections = Sections(np.append(0, np.cumsum(sizes)), len(rows))
 
     def having(events: Bool) -> Bool:
         return sections.having(events[rows])
@@ -150,7 +149,7 @@ def _first_batches(execution: Execution, groups: list[Group]) -> Iterator[Batch]
     for batch in batches:
         bounds = np.append(0, np.cumsum(sizes[batch]))
         end = begin + int(bounds[-1])
-        yield Batch(batch, in_batches.select(slice(begin, end)), Sections(bounds), execution.options)
+        yield Batch(batch, in_batches.select(slice(begin, end)), Sections(bounds, len(rows)), execution.options)
         begin = end
 
 

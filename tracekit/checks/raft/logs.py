@@ -138,7 +138,7 @@ class Logs:
 
     def __init__(self, raft: ServerStates) -> None:
         self.raft = raft
-        self.loops = kernels("raft", work=len(raft.rows))
+        self.loops = kernels("raft", work=raft.sections.work)
         at, self.spans, entries, self.configurations = self._read_changes()
         self.nodes, states = self._build_tree(at, self.spans, entries)
         self._indexes = np.append(self.nodes[:, DEPTH], -1).astype(raft.narrow)

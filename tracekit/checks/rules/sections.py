@@ -43,10 +43,11 @@ class Sections:
     Rows and processes are both sorted by section, so every method takes rows and a timeline's positions alike.
 
     bounds: shape (sections + 1,): where each section begins, followed by the length of the trace.
+    work: how many events are judged in all, here and in other traces. It decides whether compiling kernels pays.
     """
 
-    def __init__(self, bounds: Int64) -> None:
-        self.bounds = bounds
+    def __init__(self, bounds: Int64, work: int) -> None:
+        self.bounds, self.work = bounds, work
 
     def __len__(self) -> int:
         return len(self.bounds) - 1
@@ -127,4 +128,4 @@ class Sections:
 
 def sections_of(execution: Execution) -> Sections:
     """One section. Whoever lays several runs into a trace replaces this result, with `Execution.assuming`."""
-    return Sections(np.array([0, len(execution.trace)]))
+    return Sections(np.array([0, len(execution.trace)]), len(execution.trace))
