@@ -66,7 +66,8 @@ _NAME = re.compile(r"(?![+-]?[0-9])[\w.*+!\-?$%&=<>/][^\s\\]*")
 _CLOSING = {"(": ")", "[": "]", "{": "}"}
 _CHARS = {"newline": "\n", "return": "\r", "space": " ", "tab": "\t", "formfeed": "\f", "backspace": "\b"}
 _ESCAPES = {"t": "\t", "r": "\r", "n": "\n", "b": "\b", "f": "\f", '"': '"', "\\": "\\"}
-_ESCAPE = re.compile(r"\\(u[0-9A-Fa-f]{4}|.)", re.DOTALL)
+_SURROGATE_PAIR = r"u[Dd][89ABab][0-9A-Fa-f]{2}\\u[Dd][C-Fc-f][0-9A-Fa-f]{2}"
+_ESCAPE = re.compile(rf"\\({_SURROGATE_PAIR}|u[0-9A-Fa-f]{{4}}|.)", re.DOTALL)
 _SYMBOLIC = {"##Inf": math.inf, "##-Inf": -math.inf, "##NaN": math.nan}
 _WORDS = {"nil": None, "true": True, "false": False}
 
@@ -162,8 +163,8 @@ def _leaf(group: str, token: str) -> Any:
 
 def _unescape(match: re.Match[str]) -> str:
     escape = match[1]
-    if len(escape) == 5:
-        return chr(int(escape[1:], 16))
+    if len(escape) > 1:
+        return str(json.loads(f'"{match[0]}"'))
     if escape not in _ESCAPES:
         raise EdnError(f"invalid string escape \\{escape}")
     return _ESCAPES[escape]

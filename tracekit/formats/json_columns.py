@@ -15,15 +15,15 @@ from tracekit.base.arrays import Int8, Int64, factorize
 from tracekit.base.threads import parallel_map
 from tracekit.base.words import as_int
 from tracekit.formats.text import coded
-from tracekit.kernels.edn import INTEGER, MAX_DEPTH, NULL, OTHER, TEXT
+from tracekit.history.canonical import BYTES_PER_STEP as BYTES_PER_STEP
+from tracekit.history.canonical import rewrite_in_bulk, write_canonical
+from tracekit.kernels.edn import INTEGER, JSON, MAX_DEPTH, NULL, OTHER, TEXT
 from tracekit.kernels.engine import Kernels
 from tracekit.trace.columns import Column, numbers_of
 
 Bad = Callable[[int, str], object]
 """A callback for a row whose value cannot be read, with the reason."""
 
-BYTES_PER_STEP = 4
-"""Scanning this many bytes costs about as much as one event does in other kernels."""
 ROWS = 1 << 16
 """Values that are converted at once."""
 NO_TEXTS = pa.nulls(0, pa.large_string())
@@ -66,15 +66,7 @@ class Source(NamedTuple):
 
     def canonical(self, spans: Int64, as_numbers: bool) -> tuple[Int8, Int64, pa.LargeStringArray]:
         """Returns each value's kind and number, and the JSON of those that are TEXT. See the kernel. O(bytes)."""
-        sizes = spans[:, 1] - spans[:, 0]
-        longest = int(sizes.max(initial=0))
-        out, marks = np.empty(3 * (int(sizes.sum()) + longest) + 8, np.uint8), np.empty((longest, 2), np.int64)
-        kind, number, ends = np.empty(len(spans), np.int8), sizes, np.empty(len(spans) + 1, np.int64)
-        ends[0] = 0
-        count = self.kernel.canonical(
-            self.data, self.json, spans, int(as_numbers), kind, number, out, ends[1:], self.stack, marks
-        )
-        return kind, number, pa.LargeStringArray.from_buffers(count, pa.py_buffer(ends), pa.py_buffer(out))
+        return write_canonical(self.kernel, self.data, self.json, spans, as_numbers)
 
 
 class Part(NamedTuple):
@@ -112,7 +104,12 @@ class Part(NamedTuple):
         others: list[str] = []
         bad: list[tuple[int, str]] = []
         parsed: dict[str, tuple[int, int]] = {}
-        for row in np.flatnonzero(kind == OTHER).tolist():
+        unusual = np.flatnonzero(kind == OTHER)
+        if source.json == JSON and len(unusual):  # The kernel writes objects only once their syntax has been checked.
+            is_written, written = rewrite_in_bulk(source.data, spans[unusual])
+            number[unusual[is_written]] = np.arange(len(written))
+            others, unusual = written.to_pylist(), unusual[~is_written]
+        for row in unusual.tolist():
             text = source.text(*spans[row].tolist())
             try:
                 kind[row], number[row] = parsed.get(text) or parsed.setdefault(text, _parse(source, text, others))

@@ -9,24 +9,22 @@ from collections.abc import Mapping, Sequence, Set
 from datetime import date
 from decimal import Decimal
 from enum import Enum
-from functools import reduce
 from typing import Any
 from uuid import UUID
 
 import numpy as np
 import pyarrow as pa
 
+from tracekit.base.arrays import Bool, Int8, Int64
+from tracekit.kernels import edn, json_values
+from tracekit.kernels.engine import COMPILE_FROM, Kernels, kernels
 from tracekit.trace.columns import Column, matching
 
 PLAIN = r'^([\[\],\d]|-[1-9]|true|false|null|"[^"\\]*")*$'
 """Matches strings that are canonical, if they are JSON at all: lists of integers and of strings without escapes."""
 
-_ATOM = r'0|-?[1-9]\d{0,30}|true|false|null|"[^",\\\x00-\x1f]*"'
-SPACED = reduce(lambda inner, _: rf"{_ATOM}|\[(?:(?:{inner})(?:, ?(?:{inner}))*)?\]", range(3), _ATOM)
-"""Matches lists that are canonical but for a space after commas, which is how most libraries write them."""
-
-MANY = 300
-"""Up to this many strings are faster to parse than to match against `SPACED`."""
+BYTES_PER_STEP = 4
+"""Scanning this many bytes costs about as much as one event does in other kernels."""
 
 EXACT = 2**53
 """Below this, a float with an integer value represents exactly one integer."""
@@ -40,11 +38,10 @@ def canonical(column: Column) -> Column:
     if not len(odd):
         return column
     texts = column.texts.to_pylist()
-    spaced = matching(column.texts.take(odd), f"^(?:{SPACED})$") if len(odd) > MANY else np.zeros(len(odd), np.bool_)
-    written = {
-        code: texts[code].replace(", ", ",") if is_spaced else _rewrite(texts[code])
-        for code, is_spaced in zip(odd.tolist(), spaced.tolist(), strict=True)
-    }
+    is_written, in_bulk = rewrite_in_bulk(*_bytes_of(column.texts.take(odd)))
+    written = dict.fromkeys(odd.tolist(), "")
+    written.update(zip(odd[is_written].tolist(), in_bulk.to_pylist(), strict=True))
+    written.update((code, _rewrite(texts[code])) for code in odd[~is_written].tolist())
     if all(texts[code] == text for code, text in written.items()):
         return column
     codes = {text: code for code, text in enumerate(texts) if code not in written}
@@ -54,6 +51,48 @@ def canonical(column: Column) -> Column:
         table[code] = codes.setdefault(text, code)
         texts[code] = text
     return Column(table[column.values], column.valid, pa.array(texts, pa.string()))
+
+
+def _bytes_of(texts: pa.Array) -> tuple[bytes, Int64]:
+    """Returns the bytes of some strings, and the range of each."""
+    _, offsets, data = texts.cast(pa.large_string()).buffers()
+    bounds = np.frombuffer(offsets, np.int64)[texts.offset :][: len(texts) + 1]
+    return data.to_pybytes() if data else b"", np.stack([bounds[:-1], bounds[1:]], axis=1)
+
+
+def rewrite_in_bulk(data: bytes | bytearray, spans: Int64) -> tuple[Bool, pa.LargeStringArray]:
+    """Converts the byte ranges that hold a valid list or object with nothing unusual in it. O(bytes).
+
+    Returns which ranges were converted, and their canonical JSON. A few are not worth it, and are all left out.
+    """
+    is_written = np.zeros(len(spans), np.bool_)
+    work = int((spans[:, 1] - spans[:, 0]).sum()) // BYTES_PER_STEP
+    if work < COMPILE_FROM:
+        return is_written, pa.nulls(0, pa.large_string())
+    counts, types, cells = (
+        np.empty(len(spans), np.int64),
+        np.empty(len(spans), np.int8),
+        np.empty((len(spans), 3), np.int64),
+    )
+    kernels("json_values", work).elements(data, spans, np.empty(edn.MAX_DEPTH, np.int64), 0, counts, types, cells)
+    nested = np.flatnonzero((types == json_values.LIST) | (types == json_values.OBJECT))
+    kind, _, texts = write_canonical(kernels("edn", work), data, edn.VALID_JSON, cells[nested, :2].copy(), False)
+    is_written[nested[kind == edn.TEXT]] = True
+    return is_written, texts
+
+
+def write_canonical(
+    kernel: Kernels, data: bytes | bytearray, syntax: int, spans: Int64, as_numbers: bool
+) -> tuple[Int8, Int64, pa.LargeStringArray]:
+    """Calls ``canonical`` of kernels/edn.py. Returns each value's kind and number, and the JSON of each TEXT."""
+    sizes = spans[:, 1] - spans[:, 0]
+    longest = int(sizes.max(initial=0))
+    out, marks = np.empty(3 * (int(sizes.sum()) + longest) + 8, np.uint8), np.empty((longest, 2), np.int64)
+    kind, number, ends = np.empty(len(spans), np.int8), sizes, np.empty(len(spans) + 1, np.int64)
+    ends[0] = 0
+    stack = np.empty(edn.MAX_DEPTH, np.int64)
+    count = kernel.canonical(data, syntax, spans, int(as_numbers), kind, number, out, ends[1:], stack, marks)
+    return kind, number, pa.LargeStringArray.from_buffers(count, pa.py_buffer(ends), pa.py_buffer(out))
 
 
 def json_text(value: Any) -> str:

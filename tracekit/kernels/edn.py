@@ -1,6 +1,6 @@
 """Scans EDN or JSON maps in bulk: finds each key and value, and writes values as canonical JSON.
 
-It works on bytes. Anything unusual (tags, discards, characters, long floats, rare escapes) is marked and left to a
+It works on bytes. Anything unusual (most tags, discards, characters, long floats, rare escapes) is marked and left to a
 full parser. If `json` is set, ``:`` is a separator and ``;`` starts no comment. Nothing backtracks, so scanning is
 O(bytes).
 """
@@ -311,20 +311,30 @@ def integer(text: Array, start: int, end: int) -> bool:
 
 
 @kernel
-def short_fraction(text: Array, start: int, end: int) -> bool:
-    """Whether the bytes are a float as Python writes it: at most 15 digits, no final zero, and at least 0.0001."""
+def write_fraction(text: Array, start: int, end: int, may_be_whole: bool, out: Array, o: int) -> int:
+    """Writes a number with a decimal point, without its final zeros. Returns the new offset, or else -1.
+
+    That is how Python writes a float that has at most 15 digits and is at least 0.0001. A whole one loses its point.
+    """
     first = start + 1 if text[start] == 45 else start
     point = first
     while point < end and text[point] != 46:
         point += 1
-    if end - first > 16 or point + 1 >= end or point == first or text[end - 1] == 48 or text[first] == 45:
-        return False
-    zeros = 0
+    if point + 1 >= end or point == first or text[first] == 45 or not integer(text, first, point):
+        return -1
+    zeros, stop = 0, point
     for i in range(point + 1, end):
         if text[i] < 48 or text[i] > 57:
-            return False
+            return -1
         zeros += int(text[i] == 48 and zeros == i - point - 1)
-    return integer(text, first, point) and (text[first] != 48 or zeros < 4)
+        stop = stop if text[i] == 48 else i + 1
+    if stop == point:
+        if not may_be_whole or point - first > 15:
+            return -1
+        return write(text, first if text[first] == 48 else start, point, out, o)
+    if stop - first > 16 or (text[first] == 48 and zeros >= 4):
+        return -1
+    return write(text, start, stop, out, o)
 
 
 @kernel
@@ -337,20 +347,82 @@ def symbol(text: Array, start: int, end: int) -> bool:
 
 
 @kernel
-def escapes(text: Array, start: int, end: int) -> int:
-    """Counts the escapes in a string, or returns -1 unless canonical JSON spells all of its characters like this."""
-    i, count = start, 0
+def code_unit(text: Array, i: int, end: int) -> int:
+    """The number in the Unicode escape at `i`, or -1."""
+    if i + 6 > end or text[i] != 92 or text[i + 1] != 117:
+        return -1
+    number = 0
+    for at in range(i + 2, i + 6):
+        c = int(text[at])
+        digit = c - 48 if 48 <= c <= 57 else (c | 32) - 87 if 97 <= c | 32 <= 102 else -1
+        number = number * 16 + digit if number >= 0 and digit >= 0 else -1
+    return number
+
+
+@kernel
+def write_character(character: int, out: Array, o: int) -> int:
+    """Writes a code point as UTF-8, and returns the new offset."""
+    if character < 0x80:
+        out[o] = character
+        return o + 1
+    following = 1 if character < 0x800 else 2 if character < 0x10000 else 3
+    out[o] = (0xFF80 >> following & 0xFF) | character >> 6 * following
+    for k in range(1, following + 1):
+        out[o + k] = 0x80 | (character >> 6 * (following - k) & 0x3F)
+    return o + following + 1
+
+
+@kernel
+def write_escaped(text: Array, start: int, end: int, json: int, is_key: bool, out: Array, o: int) -> int:
+    """Writes a string that has escapes, keeping only those that JSON needs. Returns the new offset, or else -1.
+
+    A key must keep none, because keys are sorted by their bytes.
+    """
+    i = start
     while i < end:
-        c = text[i & UNSIGNED]
-        if c == 92:
-            c = text[i + 1] if i + 1 < end else 0
-            if c != 34 and c != 92 and c != 110 and c != 114 and c != 116:
+        c = int(text[i & UNSIGNED])
+        escaped = int(text[i + 1]) if c == 92 and i + 1 < end else 0
+        if c >= 32 and c != 92:
+            out[o & UNSIGNED] = c
+            i, o = i + 1, o + 1
+        elif escaped == 47 and json:
+            out[o] = 47
+            i, o = i + 2, o + 1
+        elif escaped in (34, 92, 98, 102, 110, 114, 116) and not is_key:
+            i, o = i + 2, write(text, i, i + 2, out, o)
+        else:
+            character = code_unit(text, i, end)
+            i += 6
+            if character >> 10 == 0x36 and code_unit(text, i, end) >> 10 == 0x37:  # a pair of surrogates
+                character = 0x10000 + ((character & 0x3FF) << 10 | code_unit(text, i, end) & 0x3FF)
+                i += 6
+            if character < 32 or character == 34 or character == 92 or character >> 11 == 0x1B:
                 return -1
-            i, count = i + 1, count + 1
-        elif c < 32:
+            o = write_character(character, out, o)
+    return o
+
+
+@kernel
+def write_unescaped(text: Array, start: int, end: int, out: Array, o: int) -> int:
+    """Copies a string, and returns the new offset; -1 if it has an escape or a control character."""
+    for i in range(start, end):
+        c = text[i & UNSIGNED]
+        if c < 32 or c == 92:
             return -1
-        i += 1
-    return count
+        out[o & UNSIGNED] = c
+        o += 1
+    return o
+
+
+@kernel
+def after_string_tag(text: Array, i: int, end: int) -> int:
+    """The offset of the string after ``#uuid`` or ``#inst``, which stands for itself; `i` if there is no such tag."""
+    if i + 6 >= end or text[i + 5] != 32 or text[i + 6] != 34:
+        return i
+    tag = 0
+    for at in range(i + 1, i + 5):
+        tag = tag << 8 | int(text[at])
+    return i + 6 if tag == 0x75756964 or tag == 0x696E7374 else i
 
 
 @kernel
@@ -416,12 +488,13 @@ def write_atom(text: Array, start: int, end: int, json: int, out: Array, o: int)
     c = text[start]
     if c == 58 and not json:
         return write_keyword(text, start, end, out, o)
+    if c == 34:
+        return write_unescaped(text, start, end, out, o)
     which = word(text, start, end, json)
     if which == 1:
         out[o], out[o + 1], out[o + 2], out[o + 3] = 110, 117, 108, 108
         return o + 4
-    plain = escapes(text, start, end) == 0 if c == 34 else which > 0 or integer(text, start, end)
-    return write(text, start, end, out, o) if plain else -1
+    return write(text, start, end, out, o) if which > 0 or integer(text, start, end) else -1
 
 
 @kernel
@@ -442,9 +515,13 @@ def sort_members(out: Array, o: int, marks: Array, first: int, last: int, by_key
 
     It is a Shell sort, which uses the space after `o`.
     """
-    begin, gap = marks[first, 0], last - first
+    begin, gap, is_sorted = marks[first, 0], last - first, True
     for k in range(first, last):
         marks[k, 1] = marks[k + 1, 0] - 1 if k + 1 < last else o
+        if is_sorted and k > first:
+            is_sorted = compare(out, marks[k - 1, 0], marks[k - 1, 1], marks[k, 0], marks[k, 1], by_key) < 0
+    if is_sorted:
+        return True
     while gap > 1:
         gap = max(1, gap * 5 // 11)
         for k in range(first + gap, last):
@@ -506,6 +583,9 @@ def write_value(text: Array, start: int, end: int, json: int, out: Array, o: int
             inside, first = (SET if is_set else KEY_NEXT if c == 123 else VECTOR), marked
             o, i, comma, depth, rich = o + 1, i + 1 + is_set, False, depth + 1, rich or inside != VECTOR
             continue
+        if c == 35 and not json:
+            i, rich = after_string_tag(text, i, end), True
+            c = int(text[i])
         stop = skip_string(text, i, end) if c == 34 else skip_atom(text, i, end, json)
         if stop < 0:
             return -1
@@ -513,8 +593,10 @@ def write_value(text: Array, start: int, end: int, json: int, out: Array, o: int
         rich |= written < 0
         if not json and (symbol(text, i, stop) if written < 0 else is_key and integer(text, i, stop)):
             written = write_quoted(text, i, stop, out, o)
-        elif written < 0 and not is_key and (escapes(text, i, stop) > 0 if c == 34 else short_fraction(text, i, stop)):
-            written = write(text, i, stop, out, o)
+        elif written < 0 and c == 34:
+            written = write_escaped(text, i, stop, json, is_key, out, o)
+        elif written < 0 and not is_key:
+            written = write_fraction(text, i, stop, depth > 0, out, o)  # On its own, a whole one is an INTEGER.
         if written < 0 or (is_key and out[o] != 34):
             return -1
         o, i, comma = written, stop, True

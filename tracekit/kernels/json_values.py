@@ -10,7 +10,7 @@ from typing import Any
 
 from tracekit.kernels.engine import kernel
 
-from .edn import GAP, GAP_SIZE, MAX_DEPTH, NEXT, UNSIGNED, after_expected_key, key_number
+from .edn import GAP, GAP_SIZE, MAX_DEPTH, NEXT, UNSIGNED, after_expected_key, code_unit, key_number
 
 ABSENT, NULL, INTEGER, BIG, FLOAT, BOOL, STRING, LIST, OBJECT, REFUSED = range(10)
 """The type of a value. BIG is an integer beyond 64 bits."""
@@ -32,17 +32,6 @@ def blank(text: Array, i: int, end: int) -> int:
         i += 1
         c = byte(text, i, end)
     return i
-
-
-@kernel
-def code_unit(text: Array, i: int, end: int) -> int:
-    """The number in the Unicode escape at `i`, or -1."""
-    number = 0 if byte(text, i, end) == 92 and byte(text, i + 1, end) == 117 else -1
-    for at in range(i + 2, i + 6):
-        c = byte(text, at, end)
-        digit = c - 48 if 48 <= c <= 57 else (c | 32) - 87 if 97 <= c | 32 <= 102 else -1
-        number = number * 16 + digit if number >= 0 and digit >= 0 else -1
-    return number
 
 
 @kernel

@@ -73,7 +73,8 @@ def test_steps_in_bulk_equal_those_parsed_one_by_one(work: int, monkeypatch: pyt
     assert [*map(in_bulk.at, range(len(texts)))] == [*map(one_by_one.at, range(len(texts)))]
 
 
-def test_the_patterns_for_canonical_lists_agree_with_the_parser() -> None:
+def test_the_patterns_for_canonical_lists_agree_with_the_parser(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(canonical, "COMPILE_FROM", 0)
     texts = lists_of_steps(Random(1))
     column = canonical.canonical(Column(np.arange(len(texts), dtype=np.int32), None, pa.array(texts)))
     assert [*map(column.at, range(len(texts)))] == [*map(canonical._rewrite, texts)]
