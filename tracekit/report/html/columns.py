@@ -6,8 +6,8 @@ packed process by process, because consecutive events of a process are similar a
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -15,7 +15,8 @@ import numpy as np
 from tracekit.base.arrays import Rows, order_by
 from tracekit.execution import Execution
 from tracekit.report.html.axis import Numbering
-from tracekit.report.html.packing import floats, numbers, plain, size, texts
+from tracekit.report.html.lists import lists_as_json
+from tracekit.report.html.packing import floats, numbers, size, texts
 from tracekit.report.html.part import Part
 from tracekit.report.times import Times
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
@@ -134,10 +135,12 @@ class Columns:
         else:
             around = [np.arange(max(0, at - DESCRIBED_AROUND), min(n, at + DESCRIBED_AROUND)) for at in named]
             chosen = np.unique(np.concatenate([np.empty(0, np.int64), *around[: MAX_DESCRIBED // DESCRIBED_AROUND]]))
+        # No description uses the vector clock, which may have thousands of components.
+        trace = replace(self.trace, columns={name: one for name, one in self.trace.columns.items() if name != "vclock"})
         code_of: dict[str, int] = {}
         codes = np.empty(len(chosen), np.int64)
         for k, row in enumerate(self.rows[chosen].tolist()):
-            text = describe(self.trace.fields(row), Kind(self.trace.kind[row]).label)
+            text = describe(trace.fields(row), Kind(trace.kind[row]).label)
             codes[k] = code_of.setdefault(text, len(code_of))
         return {"at": numbers(chosen), **texts(list(code_of), codes)}
 
@@ -174,9 +177,7 @@ class Columns:
         if isinstance(column, ListColumn):
             if len(rows) > MAX_LISTS:
                 return None
-            listed = [
-                json.dumps(plain(column.at(row)), ensure_ascii=False, separators=(",", ":")) for row in rows.tolist()
-            ]
+            listed = lists_as_json(column, rows)
             distinct = list(dict.fromkeys(listed))
             codes = {text: code for code, text in enumerate(distinct)}
             return {**texts(distinct, np.array([codes[text] for text in listed], np.int64)), "list": True}
