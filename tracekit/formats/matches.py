@@ -13,8 +13,11 @@ from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
+from tracekit.formats.captures import KERNEL_FROM
 from tracekit.formats.expressions import Expression
+from tracekit.formats.programs import compile_search
 from tracekit.formats.text import Rejects, offsets_of
+from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column, from_arrow
 
 BATCH = 1 << 16
@@ -48,7 +51,7 @@ class Matches:
 def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: str) -> Matches:
     """Finds all matches of a user's expression, from left to right. Matches may span lines.
 
-    A long text is searched in parallel pieces if the expression is local and neighboring pieces agree.
+    If the expression is local, a long text is searched by a kernel, or else in parallel pieces if neighbors agree.
 
     Raises
     ------
@@ -59,6 +62,8 @@ def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: s
             "TK203", "the regular expression has too many named groups", at=at, found=f"{len(expression.groups)}",
             want=f"at most {MAX_GROUPS}", help="use (?:...) for groups that need no name",
         )  # fmt: skip
+    if end - begin >= KERNEL_FROM and expression.local and (matches := _search_by_kernel(expression, data, begin, end)):
+        return matches
     cuts = [begin, *range(begin + PIECE, end - 2 * OVERLAP, PIECE), end]
     if len(cuts) == 2 or not expression.local:
         return _search(expression, data, begin, end)
@@ -95,6 +100,24 @@ def _splice(pieces: list[Matches]) -> Matches | None:
             for name in pieces[0].groups
         },
     )
+
+
+def _search_by_kernel(expression: Expression, data: bytes, begin: int, end: int) -> Matches | None:
+    """Finds the matches by backtracking, which captures groups far faster than RE2. Returns None if it cannot."""
+    program = compile_search(expression.text)
+    if program is None or program.groups[1:] != list(expression.groups) or data.find(MARK, begin, end) >= 0:
+        return None
+    text = np.frombuffer(data, np.uint8)[begin:end]
+    if program.counts_characters and text.max() > 127:
+        return None
+    slots = np.zeros((data.count(b"\n", begin, end) + 2, len(program.groups), 2), np.int64)
+    count = kernels("captures", len(text)).search(
+        program.instructions, program.sets, text, slots.reshape(len(slots), -1)
+    )
+    if count < 0:
+        return None
+    whole, *groups = (begin + slots[:count, group] for group in range(len(program.groups)))
+    return Matches(whole, memoryview(data), dict(zip(expression.groups, groups, strict=True)))
 
 
 def _search(expression: Expression, data: bytes, begin: int, end: int) -> Matches:

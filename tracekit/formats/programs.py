@@ -28,7 +28,7 @@ _TOKEN = re.compile(
     re.DOTALL | re.ASCII,
 )
 _ANCHORS = {"^": BEGIN, r"\A": BEGIN, "$": END, r"\z": END, r"\b": BOUNDARY}
-"""The kernel sees no line feeds, so the start and end of a line are those of the string."""
+"""The kernel knows only the start and end of a line. In a string without line feeds, these are all the same."""
 
 Code = list[tuple[int, int, int, int]]
 
@@ -39,6 +39,12 @@ class Program(NamedTuple):
     instructions: Int64
     sets: Bool
     groups: list[str]
+
+    @property
+    def counts_characters(self) -> bool:
+        """Whether it counts characters that may take several bytes, and therefore fits only ASCII."""
+        _, which, least, most = self.instructions[self.instructions[:, 0] == RUN].T
+        return bool((self.sets[which, 128] & ((least > 1) | (most < UNBOUNDED))).any())
 
 
 class _Piece(NamedTuple):
@@ -60,9 +66,19 @@ def compile_program(expression: str) -> Program | None:
         return None
     if not code or code[0][0] != BEGIN:
         code = [*_repeat(parser.atom("."), 0, UNBOUNDED, lazy=True).code, *code]
-    characters = pa.array([chr(byte) for byte in range(128)])
-    sets = np.array([matching(characters, rf"\A(?:{atom})\z") for atom in parser.atoms], np.bool_).reshape(-1, 128)
-    return Program(np.array([*code, (ACCEPT, 0, 0, 0)], np.int64), sets, parser.groups)
+    return parser.program(code)
+
+
+def compile_search(expression: str) -> Program | None:
+    """Like `compile_program`, for the kernel `search`. The first group is the whole match.
+
+    expression: it must be `Expression.local`, which rules out flags, character codes and the anchors of a whole text.
+    """
+    parser = _Parser(expression)
+    try:
+        return parser.program(parser.group("", ignore_case=False).code) if expression.isascii() else None
+    except (_Unsupported, RecursionError):
+        return None
 
 
 class _Parser:
@@ -70,6 +86,12 @@ class _Parser:
         self.tokens = _TOKEN.finditer(expression)
         self.atoms: dict[str, int] = {}
         self.groups: list[str] = []
+
+    def program(self, code: Code) -> Program:
+        """Completes the code. The bytes beyond ASCII are in a set if the first character beyond it is."""
+        characters = pa.array([chr(min(byte, 128)) for byte in range(256)])
+        sets = np.array([matching(characters, rf"\A(?:{atom})\z") for atom in self.atoms], np.bool_).reshape(-1, 256)
+        return Program(np.array([*code, (ACCEPT, 0, 0, 0)], np.int64), sets, self.groups)
 
     def atom(self, text: str) -> _Piece:
         return _Piece([(RUN, self.atoms.setdefault(text, len(self.atoms)), 1, 1)], may_be_empty=False)

@@ -239,9 +239,9 @@ def _validate_events(hosts: Column, clocks: Clocks, lines: Int64, text: Callable
     """Returns which events have a host and a clock that contains it, and records the others as skipped."""
     assert hosts.texts is not None, "hosts are text"
     code = {name: k for k, name in enumerate(clocks.names)}
-    host = np.array([code.get(name, -1) for name in hosts.texts.to_pylist()] + [-1], np.int64)[hosts.values]
+    host = np.array([code.get(name, -1) for name in hosts.texts.to_pylist()] + [-1], np.int32)[hosts.values]
     own = np.zeros(len(hosts), np.bool_)
-    own[clocks.row[host[clocks.row] == clocks.name]] = True
+    own[clocks.row[np.repeat(host, clocks.lengths) == clocks.name]] = True
     good = np.ones(len(hosts), np.bool_)
     for mask, reason in (
         (~hosts.present, "the event has no host"),

@@ -7,6 +7,7 @@ import re
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any
 
 import numpy as np
@@ -18,6 +19,7 @@ from tracekit.errors import TracekitError
 from tracekit.kernels.engine import Kernels, kernels
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import NEMESIS
+from tracekit.trace.vectors import Entries
 
 BYTES_PER_STEP = 4
 """Scanning this many bytes costs about as much as one event does in other kernels."""
@@ -31,15 +33,20 @@ class Clocks:
 
     Attributes
     ----------
-    row, name, value: int64, shape (m,): each entry's event, its component as an index into `names`, and its value.
+    row, name, value: integers, shape (m,): each entry's event, its component as an index into `names`, and its value.
     bad: shape (n,): which events have no readable clock.
     """
 
     names: list[str]
-    row: Int64
-    name: Int64
+    row: NDArray[Any]
+    name: NDArray[Any]
     value: Int64
     bad: Bool
+
+    @cached_property
+    def lengths(self) -> Int64:
+        """Shape (n,): the number of entries in each clock."""
+        return np.diff(np.searchsorted(self.row, np.arange(len(self.bad) + 1, dtype=self.row.dtype)))
 
     def take(self, rows: Int64) -> Clocks:
         """Returns the clocks of some events, which must be in ascending order."""
@@ -56,20 +63,26 @@ def read_clocks(data: bytes | memoryview, spans: Int64, kernel: Kernels | None =
 
     kernel: kernels/json_clocks.py, interpreted or compiled. By default, the amount of work decides.
     """
+    clocks = read_usual_clocks(data, spans, kernel)
+    return _parse_unusual(clocks, data, spans) if clocks.bad.any() else clocks
+
+
+def read_usual_clocks(data: bytes | memoryview, spans: Int64, kernel: Kernels | None = None) -> Clocks:
+    """Like `read_clocks`, but a clock is also bad if it has a negative or huge number, or an escape in a name."""
     length = int((spans[:, 1] - spans[:, 0]).sum())
     kernel = kernel or kernels("json_clocks", length // BYTES_PER_STEP)
+    most = length // 4 + 1  # An entry takes more than four bytes.
     room, hosts = 1 << 12, -1
     while hosts < 0:
         table, names = np.zeros(4 * room, np.int64), np.zeros((room, 2), np.int64)
-        name, value = (np.empty(length // 3 + 1, np.int64) for _ in range(2))  # an entry takes at least four bytes
+        name, value = np.empty(most, np.int32), np.empty(most, np.int64)
         ends, bad = np.zeros(len(spans), np.int64), np.zeros(len(spans), np.bool_)
         hosts = kernel.json_clocks(data, spans, table, names, name, value, ends, bad)
         room *= 8
     total = int(ends[-1]) if len(ends) else 0
-    row = np.repeat(np.arange(len(spans)), np.diff(ends, prepend=0))
+    row = np.repeat(np.arange(len(spans), dtype=np.int32), np.diff(ends, prepend=0))
     texts = [_decode(data, *span) for span in names[:hosts].tolist()]
-    clocks = Clocks(texts, row, name[:total], value[:total], bad)
-    return _parse_unusual(clocks, data, spans) if bad.any() else clocks
+    return Clocks(texts, row, name[:total], value[:total], bad)
 
 
 def _decode(data: bytes | memoryview, start: int, end: int) -> str:
@@ -162,13 +175,13 @@ def order_by_clocks(hosts: Column, clocks: Clocks, processes: Sequence[str] = ()
     names = tuple(f"{name} (host)" if name == NEMESIS else name for name in order)
     code = {name: k for k, name in enumerate(order)}
     process = np.array([code.get(text, -1) for text in hosts.texts.to_pylist()], np.int32)[hosts.values]
-    component = np.array([code[name] for name in clocks.names] or [0], np.int64)[clocks.name]
+    component = np.array([code[name] for name in clocks.names] or [0], np.int32).take(clocks.name)
     own = np.zeros(len(hosts), np.int64)
-    mine = component == process[clocks.row]
+    mine = np.flatnonzero(component == np.repeat(process, clocks.lengths))
     own[clocks.row[mine]] = clocks.value[mine]
     return Ordered(
         names, Column(process, None, pa.array(names, pa.string())), Column(_sequence_numbers(process, own)),
-        _to_lists(len(hosts), clocks, component), own, (*_describe_convention(names, process, own),),
+        _to_lists(clocks, component), own, (*_describe_convention(names, process, own),),
     )  # fmt: skip
 
 
@@ -186,19 +199,26 @@ def _sequence_numbers(process: NDArray[np.int32], own: Int64) -> Int64:
     return seq
 
 
-def _to_lists(rows: int, clocks: Clocks, component: Int64) -> ListColumn:
+def _to_lists(clocks: Clocks, component: NDArray[np.int32]) -> ListColumn:
     """Returns the clocks as lists in the order of the processes, without trailing zeros."""
-    lengths = np.zeros(rows, np.int64)
-    nonzero = slice(None) if clocks.value.all() else clocks.value != 0
-    np.maximum.at(lengths, clocks.row[nonzero], component[nonzero] + 1)
-    offsets = np.concatenate([[0], np.cumsum(lengths)])
+    lengths, value = clocks.lengths, clocks.value
+    if not value.all():
+        nonzero = np.flatnonzero(value)
+        lengths = np.bincount(clocks.row[nonzero], minlength=len(lengths))
+        component, value = component[nonzero], value[nonzero]
+    entries = Entries(lengths, component, narrow_to_32_bits(value), ~clocks.bad)
+    offsets = entries.offsets()
     if offsets[-1] > MAX_ENTRIES:
         raise TracekitError(
             "TK205", "the vector clocks are too large", found=f"{offsets[-1]:,} entries", want=f"{MAX_ENTRIES:,}"
         )
-    items = np.zeros(offsets[-1], np.int64)
-    items[offsets[clocks.row[nonzero]] + component[nonzero]] = clocks.value[nonzero]
-    return ListColumn(offsets, Column(items), None if not clocks.bad.any() else ~clocks.bad)
+    return entries.lists_at(offsets)
+
+
+def narrow_to_32_bits(values: NDArray[Any]) -> NDArray[Any]:
+    """Returns the values of clocks as int32 if they fit, and else as int64."""
+    fits = values.min(initial=0) >= -(2**31) and values.max(initial=0) < 2**31
+    return values.astype(np.int32 if fits else np.int64, copy=False)
 
 
 def _describe_convention(names: Sequence[str], process: NDArray[np.int32], own: Int64) -> tuple[str, ...]:

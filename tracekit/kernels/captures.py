@@ -24,6 +24,8 @@ BEGIN, END, BOUNDARY, ACCEPT = 4, 5, 6, 7
 MATCH, NO_MATCH, UNDECIDED = 0, 1, 2
 STEPS_PER_BYTE, DEPTH = 32, 1024
 """A string that needs more steps, or more pending choices, is UNDECIDED. That keeps the time linear."""
+SEARCH_STEPS_PER_BYTE = 8
+"""With more steps than this, RE2 is no slower at searching a whole text."""
 
 NEWLINE, SPACE, QUOTE, APOSTROPHE, DASH, DOT, COLON, EQUALS = b"\n \"'-.:="
 OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT = b"[]{}"
@@ -33,13 +35,23 @@ ENDS_VALUE = np.array([byte in b"\t\n\f\r ,;)]}" for byte in range(256)])
 
 
 @kernel
-def match(program: Int64, sets: Bool, text: Bytes, start: int, stop: int, choices: Int64, slots_out: Int64) -> int:
-    """Runs a program on one string, by backtracking.
+def match(
+    program: Int64,
+    sets: Bool,
+    text: Bytes,
+    start: int,
+    stop: int,
+    at: int,
+    steps: int,
+    choices: Int64,
+    slots_out: Int64,
+) -> tuple[int, int]:
+    """Runs a program from the position `at` of one string, by backtracking. Returns the outcome and the steps left.
 
     choices: a stack. A row is an instruction with the highest and lowest position at which to resume there, or the
         complement of a slot with the value to restore.
     """
-    counter, at, depth, steps = 0, start, 0, STEPS_PER_BYTE * (stop - start + 8)
+    counter, depth = 0, 0
     while steps > 0 and depth < DEPTH:
         operation, argument = program[counter, 0], program[counter, 1]
         succeeds, advance = True, 1
@@ -49,8 +61,8 @@ def match(program: Int64, sets: Bool, text: Bytes, start: int, stop: int, choice
             while at < limit and sets[argument, text[at]]:
                 at += 1
             steps -= at - first
-            succeeds = at >= lowest
-            if at > lowest:
+            succeeds = at >= lowest and (first == stop or text[first] & 0xC0 != 0x80)  # not inside a character
+            if succeeds and at > lowest:
                 choices[depth, 0], choices[depth, 1], choices[depth, 2] = counter + 1, at - 1, lowest
                 depth += 1
         elif operation == SPLIT:
@@ -64,9 +76,11 @@ def match(program: Int64, sets: Bool, text: Bytes, start: int, stop: int, choice
         elif operation == BOUNDARY:
             succeeds = (at > start and WORD[text[at - 1]]) != (at < stop and WORD[text[at]])
         elif operation == ACCEPT:
-            return MATCH
+            return MATCH, steps
+        elif operation == BEGIN:
+            succeeds = at == start or text[at - 1] == NEWLINE
         else:
-            succeeds = at == (start if operation == BEGIN else stop)
+            succeeds = at == stop or text[at] == NEWLINE
         counter += advance
         if succeeds:
             continue
@@ -74,12 +88,12 @@ def match(program: Int64, sets: Bool, text: Bytes, start: int, stop: int, choice
             depth -= 1
             slots_out[~choices[depth, 0]] = choices[depth, 1]
         if not depth:
-            return NO_MATCH
+            return NO_MATCH, steps
         counter, at = choices[depth - 1, 0], choices[depth - 1, 1]
         choices[depth - 1, 1] -= 1
         if at == choices[depth - 1, 2]:
             depth -= 1
-    return UNDECIDED
+    return UNDECIDED, steps
 
 
 @kernel
@@ -93,7 +107,35 @@ def match_all(program: Int64, sets: Bool, text: Bytes, offsets: Int64, outcome_o
         start, stop, unusual = offsets[row], offsets[row + 1], False
         for byte in text[start:stop]:
             unusual |= (byte > 127) | (byte == NEWLINE)
-        outcome_out[row] = UNDECIDED if unusual else match(program, sets, text, start, stop, choices, slots_out[row])
+        outcome_out[row] = UNDECIDED
+        if not unusual:
+            steps = STEPS_PER_BYTE * (stop - start + 8)
+            outcome_out[row] = match(program, sets, text, start, stop, start, steps, choices, slots_out[row])[0]
+
+
+@kernel
+def search(program: Int64, sets: Bool, text: Bytes, slots_out: Int64) -> int:
+    """Finds the matches in a text of many lines that are not empty, from left to right. Returns their number.
+
+    It returns -1 if they do not fit, or if they take more than `SEARCH_STEPS_PER_BYTE`.
+
+    program: its first group is the whole match.
+    slots_out: shape (matches, 2 * groups), zero on entry.
+    """
+    choices = np.empty((DEPTH, 3), np.int64)
+    at, count, steps = 0, 0, SEARCH_STEPS_PER_BYTE * (len(text) + 1024)
+    while at < len(text):
+        if count == len(slots_out):
+            return -1
+        outcome, steps = match(program, sets, text, 0, len(text), at, steps, choices, slots_out[count])
+        if outcome == UNDECIDED:
+            return -1
+        if outcome == MATCH and slots_out[count, 1] > at:
+            at, count = slots_out[count, 1], count + 1
+        else:
+            slots_out[count, :] = 0
+            at += 1
+    return count
 
 
 @kernel

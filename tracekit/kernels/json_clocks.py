@@ -6,34 +6,34 @@ from typing import Any
 
 from tracekit.kernels.engine import kernel
 
+from .edn import UNSIGNED
+
 Array = Any
 
 
 @kernel
 def blank(text: Array, i: int, end: int) -> int:
     """The offset after whitespace."""
-    while i < end and (text[i] == 32 or 9 <= text[i] <= 13):
+    while i < end and (text[i & UNSIGNED] == 32 or 9 <= text[i & UNSIGNED] <= 13):
         i += 1
     return i
 
 
 @kernel
-def name_number(text: Array, start: int, end: int, table: Array, names_out: Array, known: int) -> int:
+def name_number(text: Array, start: int, end: int, hashed: int, table: Array, names_out: Array, known: int) -> int:
     """The number of a name. A new name is added as number `known`, or gives -1 if there is no space.
 
     table: int64: an open-addressing hash table of numbers + 1, with 0 for a free slot. Its size is a power of two and
         more than twice that of `names_out`.
     """
     size = len(table)
-    place = 5381
-    for i in range(start, end):
-        place = (place * 33 + text[i]) & 0xFFFFFFF
-    place &= size - 1
+    place = (hashed * 0x61C88647 >> 28) & (size - 1)  # Similar names would otherwise crowd into neighboring slots.
     while table[place] > 0:
         k = table[place] - 1
-        length = names_out[k, 1] - names_out[k, 0]
+        other = names_out[k, 0]
+        length = names_out[k, 1] - other
         i = 0
-        while length == end - start and i < length and text[names_out[k, 0] + i] == text[start + i]:
+        while length == end - start and i < length and text[(other + i) & UNSIGNED] == text[(start + i) & UNSIGNED]:
             i += 1
         if length == end - start and i == length:
             return int(k)
@@ -63,7 +63,7 @@ def json_clocks(
     text: uint8.
     spans: int64, shape (n, 2): the start and end of each clock.
     table, names_out: see `name_number`. The table is zero on entry.
-    name_out, value_out: int64, with space for as many entries as the text has colons.
+    name_out, value_out: int32 and int64, with space for as many entries as the text has colons.
     end_out: int64, shape (n,): the number of entries up to and including each clock.
     bad_out: bool, shape (n,): true if a clock is not an object of numbers or is written unusually. It gets no entries.
     """
@@ -81,8 +81,9 @@ def json_clocks(
             i = i + 1 if escaped else i
             start = i + 1
             good = i < end and text[i] == 34
-            i = start
-            while i < end and text[i] != 34 and text[i] != 92:
+            i, hashed = start, 5381
+            while i < end and text[i & UNSIGNED] != 34 and text[i & UNSIGNED] != 92:
+                hashed = (hashed * 131 + int(text[i & UNSIGNED])) & 0xFFFFFFF
                 i += 1
             stop = i
             i = i + 1 if escaped else i
@@ -91,17 +92,18 @@ def json_clocks(
             good = good and i < end and text[i] == 58
             i = blank(text, i + 1, end)
             digits, value = i, 0
-            while i < end and 48 <= text[i] <= 57 and i - digits < 19:
-                value = value * 10 + (int(text[i]) - 48) if i - digits < 18 else value
+            limit = min(end, i + (18 if i < end and text[i] == 57 else 19))  # so that it fits in 64 bits
+            while i < limit and 48 <= text[i & UNSIGNED] <= 57:
+                value = value * 10 + (int(text[i & UNSIGNED]) - 48)
                 i += 1
-            good = good and 0 < i - digits < 19
+            good = good and i > digits
             i = blank(text, i, end)
             good = good and i < end and (text[i] == 44 or text[i] == 125)
             if not good:
                 break
             closed = text[i] == 125
             i = i + 1 if closed else blank(text, i + 1, end)
-            number = name_number(text, start, stop, table, names_out, known)
+            number = name_number(text, start, stop, hashed, table, names_out, known)
             if number < 0:
                 return -1
             known = max(known, number + 1)

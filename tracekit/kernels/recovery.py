@@ -92,6 +92,59 @@ def chains(
 
 
 @kernel
+def totals(chain: Int64, offsets: Int64, values: Int64, totals_out: Int64) -> None:
+    """Sums the components of each vector, counting none as more than 2^40. A vector has no less than those below it."""
+    for i in range(len(chain)):
+        total = 0
+        for at in range(offsets[chain[i]], offsets[chain[i] + 1]):
+            total += min(max(int(values[at]), 0), 1 << 40)
+        totals_out[i] = total
+
+
+@kernel
+def closed_pasts(
+    chain: Int64,
+    starts: Int64,
+    known_from: Int64,
+    offsets: Int64,
+    values: Int64,
+    total: Int64,
+    order: Int64,
+    closed_out: Bool,
+) -> None:
+    """Marks the events whose vector is at least that of every event that they know of.
+
+    What a marked event knows need not be compared again by those that know it. So an event is compared first with the
+    one that knows most, which is usually its sender, and then seldom with another.
+
+    total: see `totals`. order: the positions in the chain, by their totals. closed_out: false on entry.
+    """
+    processes = len(starts) - 1
+    settled = np.empty(processes, np.int64)  # Up to this value, a component knows only of events that were compared.
+    for i in order:
+        row, p = chain[i], np.searchsorted(starts, i + 1) - 1
+        size = min(processes, offsets[row + 1] - offsets[row])
+        follows_closed = i > starts[p] and closed_out[i - 1]
+        for c in range(size):
+            settled[c] = entry(offsets, values, chain[i - 1], c) if follows_closed else 0
+        while True:
+            best, best_process = -1, -1
+            for c in range(size):
+                value = int(values[offsets[row] + c])
+                if c != p and value > settled[c]:
+                    known = place_of(known_from, starts[c], starts[c + 1], value)
+                    if known >= starts[c] and (best < 0 or total[known] > total[best]):
+                        best, best_process = known, c
+            closed_out[i] = best < 0
+            if best < 0 or not at_most(offsets, values, chain[best], row):
+                break
+            if closed_out[best]:
+                for c in range(min(size, offsets[chain[best] + 1] - offsets[chain[best]])):
+                    settled[c] = max(settled[c], int(values[offsets[chain[best]] + c]))
+            settled[best_process] = values[offsets[row] + best_process]
+
+
+@kernel
 def contradictions(
     chain: Int64,
     starts: Int64,
@@ -99,6 +152,7 @@ def contradictions(
     offsets: Int64,
     values: Int64,
     limit: Int64,
+    closed: Bool,
     back_out: Int64,
     why_out: Int64,
 ) -> None:
@@ -109,6 +163,7 @@ def contradictions(
     since the others were checked when they arrived, and removing events only reduces what is known.
 
     known_from: for each position in the chain, the smallest component that knows of it.
+    closed: the positions that are known to have all of the past of each event that they know; see `closed_pasts`.
     back_out: each position's own number on entry. It becomes smaller if the event is removed.
     why_out: shape (positions, 2), zero on entry. For the event that shows a contradiction: the component plus 1, and
         the other event's position plus 1, or 0 if it exceeds `limit`.
@@ -131,7 +186,7 @@ def contradictions(
                 if known < starts[c]:
                     continue
                 heard = place_of(known_from, starts[p], starts[p + 1], entry(offsets, values, chain[known], p))
-                if heard >= i or not at_most(offsets, values, chain[known], row):
+                if heard >= i or not (closed[i] or at_most(offsets, values, chain[known], row)):
                     back_out[i] = i - 1
                     back_out[known] = known - 1
                     why_out[i, 0] = c + 1
@@ -215,14 +270,16 @@ def covering(
             if c != at[r] and vectors[r, c] > (0 if first else vectors[r - 1, c]):
                 grown[size] = c
                 size += 1
+        h = 0  # The event that knew of the previous one is tried first. Usually it is the sender, and knows of all.
         for g in range(size):
             c = grown[g]
             through = False
-            for h in range(size):
+            for _ in range(size):
                 other = rows[starts[grown[h]] + vectors[r, grown[h]] - 1]
                 if h != g and last_receive[other] >= 0 and vectors[last_receive[other], c] >= vectors[r, c]:
                     through = True
                     break
+                h = h + 1 if h + 1 < size else 0
             if not through:
                 sources_out[count] = rows[starts[c] + vectors[r, c] - 1]
                 count += 1

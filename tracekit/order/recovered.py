@@ -22,6 +22,8 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 NO_LIMIT = np.iinfo(np.int64).max
+FEW_PROCESSES = 32
+"""With up to this many, comparing an event with each one that it learns of is cheaper than avoiding it."""
 
 
 @immutable
@@ -63,7 +65,13 @@ class Contradictions:
         chain, own = chain[:size], own_components(trace)
         back, why = np.arange(size), np.zeros((size, 2), np.int64)
         known_from = _known_from(trace, chain, own[chain], ticks)
-        loops.contradictions(chain, starts, known_from, offsets, values, _most_recorded(trace, present, own), back, why)
+        closed = np.zeros(size, np.bool_)
+        if len(trace.processes) > FEW_PROCESSES and values.min(initial=0) >= 0:
+            total = np.empty(size, np.int64)
+            loops.totals(chain, offsets, values, total)
+            loops.closed_pasts(chain, starts, known_from, offsets, values, total, order_by(total), closed)
+        limit = _most_recorded(trace, present, own)
+        loops.contradictions(chain, starts, known_from, offsets, values, limit, closed, back, why)
         good = back == np.arange(size)
         at = np.flatnonzero(why[:, 0])
         others = np.where(why[at, 1] > 0, chain[why[at, 1] - 1], -1)
@@ -252,10 +260,8 @@ def _surely_known(
 def _edges(trace: Trace, program: ProgramOrder, joins: Int64, last_join: Int32, vectors: Int32) -> tuple[Int64, Int64]:
     """The senders of each join after transitive reduction. It also stores Lamport timestamps in the vectors."""
     at = trace.process[joins]
-    grown = vectors[:, :-1].copy()
-    same = at[1:] == at[:-1]
-    grown[1:][same] -= vectors[:-1, :-1][same]
-    most = int((grown > 0).sum())
+    firsts = np.flatnonzero(np.diff(at, prepend=-1))
+    most = np.count_nonzero(vectors[1:] > vectors[:-1]) + np.count_nonzero(vectors[firsts])  # components that grew
     sources, starts = np.empty(most, np.int64), np.zeros(len(joins) + 1, np.int64)
     loops = kernels("recovery", work=vectors.size)
     count = loops.covering(vectors, at, last_join, program.rows, program.starts, sources, starts)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
@@ -9,6 +11,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Int64, unique
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
+from tracekit.kernels.engine import Kernels, kernels
 from tracekit.trace.columns import Column, ListColumn, numbers_of
 from tracekit.trace.trace import SetAside
 
@@ -23,13 +26,13 @@ class Entries:
     Attributes
     ----------
     lengths: int64, shape (n,): the number of entries in each clock.
-    component, value: int64, shape (entries,).
+    component, value: integers, shape (entries,).
     present: shape (n,): which rows have a clock.
     """
 
     lengths: Int64
-    component: Int64
-    value: Int64
+    component: NDArray[Any]
+    value: NDArray[Any]
     present: NDArray[np.bool_]
 
     def lists(self, at: str) -> ListColumn:
@@ -39,10 +42,7 @@ class Entries:
         ------
         TracekitError: TK207 if the lists would need more than two gigabytes.
         """
-        owner = np.repeat(np.arange(len(self.lengths)), self.lengths)
-        sizes = np.zeros(len(self.lengths), np.int64)
-        np.maximum.at(sizes, owner, self.component + 1)
-        offsets = np.concatenate([[0], np.cumsum(sizes)])
+        offsets = self.offsets()
         if offsets[-1] > MAX_ENTRIES:
             raise TracekitError(
                 "TK207",
@@ -51,9 +51,23 @@ class Entries:
                 found=f"{int(self.component.max()) + 1:,} processes in {len(self.lengths):,} clocks",
                 want=f"at most {MAX_ENTRIES:,} entries in all clocks together",
             )
-        values = np.zeros(offsets[-1], np.int64)
-        values[offsets[owner] + self.component] = self.value
-        return ListColumn(offsets, Column(values), None if self.present.all() else self.present)
+        return self.lists_at(offsets)
+
+    def offsets(self) -> Int64:
+        """Returns where each of the `lists` would begin, and where the last one would end."""
+        offsets = np.zeros(len(self.lengths) + 1, np.int64)
+        self._loops.list_offsets(self.lengths.astype(np.int64, copy=False), self.component, offsets)
+        return offsets
+
+    def lists_at(self, offsets: Int64) -> ListColumn:
+        """Returns the `lists`, given their `offsets`. They have 32 bits a member unless the values have more."""
+        items = np.zeros(offsets[-1], np.result_type(np.int32, self.value))
+        self._loops.fill_lists(self.lengths.astype(np.int64, copy=False), self.component, self.value, offsets, items)
+        return ListColumn(offsets, Column(items), None if self.present.all() else self.present)
+
+    @property
+    def _loops(self) -> Kernels:
+        return kernels("clock_entries", len(self.lengths) + len(self.value))
 
 
 def reorder(clocks: ListColumn, component: Int64, at: str) -> ListColumn:

@@ -41,7 +41,7 @@ class JsonText:
     """A text with JSON in it. work: as for `kernels`. loads: parses the values that the kernels do not convert."""
 
     def __init__(self, data: Any, work: int, loads: Callable[[bytes], Any]) -> None:
-        self.data, self.loads = data, loads
+        self.data, self.work, self.loads = data, work, loads
         self.kernel = kernels("json_values", work)
         self.source = Source(data, edn.VALID_JSON, kernels("edn", work), str)
 

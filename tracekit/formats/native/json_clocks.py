@@ -16,7 +16,9 @@ from tracekit.errors import TracekitError
 from tracekit.formats.json_columns import narrow
 from tracekit.formats.native.json_cells import Cells
 from tracekit.formats.native.json_values import ARROW
-from tracekit.kernels.json_values import ABSENT, INTEGER, LIST, OBJECT
+from tracekit.formats.vector_clocks import narrow_to_32_bits, read_usual_clocks
+from tracekit.kernels.engine import kernels
+from tracekit.kernels.json_values import INTEGER, LIST, OBJECT
 from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn
 from tracekit.trace.schema import MAX_TIMESTAMP, NEMESIS
 from tracekit.trace.vectors import MAX_ENTRIES, Entries
@@ -82,16 +84,13 @@ class Clocks:
                 return None
             offsets = pa.array(np.append(0, np.cumsum(lengths)).astype(np.int32))
             return pa.ListArray.from_arrays(offsets, pa.array(value), mask=pa.array(~cells.present))
-        table = cells.text.objects(cells.spans) if cells.kinds == {OBJECT} else None
-        if table is None or not table.good.all() or table.names.keys() & {"", NEMESIS}:
+        if cells.kinds != {OBJECT}:
             return None
-        exists = table.kind != ABSENT
-        if (exists & (table.kind != INTEGER)).any():
+        clocks = read_usual_clocks(cells.text.data, cells.spans, kernels("json_clocks", cells.text.work))
+        if clocks.bad.any() or not {"", NEMESIS}.isdisjoint(clocks.names):
             return None
-        component = np.broadcast_to(narrow(np.arange(len(exists))), exists.T.shape)[exists.T]
-        value = narrow(table.cells[: len(exists), :, 2].T[exists.T])
-        lengths = narrow(cells.spread(exists.sum(axis=0)))
-        return _Maps(list(table.names), lengths, component, value, cells.present) if value.min(initial=0) >= 0 else None
+        lengths = narrow(cells.spread(clocks.lengths))
+        return _Maps(clocks.names, lengths, narrow(clocks.name), narrow(clocks.value), cells.present)
 
     def _batch(self, values: list[Any]) -> pa.Array | _Maps | None:
         """Converts a batch of clocks. Returns None unless they are all valid objects or all valid lists."""
@@ -180,8 +179,10 @@ def _as_lists(maps: list[_Maps], place: dict[str, int], at: str) -> tuple[NDArra
     """Returns the lengths and the members of clocks as lists. place: the number of each component."""
     lists = Entries(
         lengths=np.concatenate([m.lengths for m in maps], dtype=np.int64),
-        component=np.concatenate([np.array([place[name] for name in m.names], np.int64)[m.component] for m in maps]),
-        value=np.concatenate([m.value for m in maps], dtype=np.int64),
+        component=np.concatenate(
+            [np.array([place[name] for name in m.names], np.int32).take(m.component) for m in maps]
+        ),
+        value=np.concatenate([narrow_to_32_bits(m.value) for m in maps]),
         present=np.concatenate([m.present for m in maps]),
     ).lists(at)
     assert isinstance(lists.items, Column), "clocks are lists of numbers"
