@@ -106,6 +106,9 @@ class Budget:
     def take(self, steps: int) -> None:
         """Charges work that was done. A line of Python costs about a hundred steps."""
         self.steps += steps
+        began_second = self.steps % STEPS_PER_SECOND < steps
+        if began_second and (watch := _WATCHER.get()) is not None:
+            watch(self)
 
     @property
     def left(self) -> float:
@@ -121,6 +124,17 @@ class Budget:
 
 
 _COUNTED: ContextVar[list[Budget] | None] = ContextVar("counted budgets", default=None)
+_WATCHER: ContextVar[Callable[[Budget], None] | None] = ContextVar("budget watcher", default=None)
+
+
+@contextmanager
+def watching_budgets(watch: Callable[[Budget], None]) -> Iterator[None]:
+    """Within the block, calls a function whenever a search has used another second of its budget."""
+    token = _WATCHER.set(watch)
+    try:
+        yield
+    finally:
+        _WATCHER.reset(token)
 
 
 @contextmanager

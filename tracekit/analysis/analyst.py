@@ -143,8 +143,7 @@ class Analyst:
             return replace(result, execution=None)
 
         def show_waiting(number: int) -> None:
-            if progress:
-                progress(f"checking {traces[number].path}", number, len(traces))
+            self.progress(f"checking {len(traces):,} runs", number, len(traces))
 
         with share(check_in_worker, len(traces), in_parallel=self._may_share(traces, settings)) as workers:
             for number, (trace, paths) in enumerate(runs.items()):

@@ -22,6 +22,7 @@ from tracekit.cli.text import (
     Bytes,
     Seconds,
     avoid_pandas_import,
+    check_progress,
     colour_option,
     interruptible,
     read_with_progress,
@@ -368,7 +369,8 @@ def command(
     for error in inputs.errors.values():
         _warn(str(error))
     checked, pages, arguments, among = [], [], [], len(runs) + len(inputs.errors)
-    for paths, result in analyst.check_all(runs, config, shell.command(*sys.argv[1:]), advance, is_stopped):
+    start_check = context.with_resource(check_progress(advance, named=len(runs) == 1))
+    for paths, result in analyst.check_all(runs, config, shell.command(*sys.argv[1:]), start_check, is_stopped):
         advance("", 0, 0)
         if isinstance(result, TracekitError):  # the other runs still get their verdicts
             inputs.errors[paths[0]] = result

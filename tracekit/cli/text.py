@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import shutil
 import signal
@@ -98,7 +99,7 @@ def progress(what: str) -> Iterator[Callable[[int, int], None]]:
 def stages(delay_s: float = STAGES_DELAY_S) -> Iterator[Callable[[str, int, int], None]]:
     """Shows on stderr how far long work has come. Yields ``advance(what, done, total)``; an empty name clears it.
 
-    A terminal gets a bar, after a delay. A log gets a line now and then.
+    A terminal gets a bar, after a delay. A log gets a line now and then. A total of 0 means that it is unknown.
     """
     display = _Bar(delay_s) if sys.stderr.isatty() else _Lines()
     try:
@@ -122,7 +123,7 @@ class _Bar:
             self._clear()
             return
         with self.lock:
-            is_new_stage = done < self.stage[1]
+            is_new_stage = done < self.stage[1] or bool(total) != bool(self.stage[2])
             self.stage = (what, done, total)
             if self.bar is not None:
                 self._draw(restart=is_new_stage)  # The time left is estimated for each stage.
@@ -148,14 +149,14 @@ class _Bar:
         what, done, total = self.stage
         description = clean(what).replace("[", r"\[")
         if not restart:
-            self.bar.update(self.bar.task_ids[0], description=description, completed=done, total=total)
+            self.bar.update(self.bar.task_ids[0], description=description, completed=done, total=total or None)
             return
         if self.bar is not None:
             self.bar.stop()
         self.bar = Progress(
             SpinnerColumn(), *Progress.get_default_columns(), console=Console(stderr=True), transient=True
         )
-        self.bar.add_task(description, total=total, completed=done)
+        self.bar.add_task(description, total=total or None, completed=done)
         self.bar.start()
 
     def _clear(self) -> None:
@@ -169,18 +170,49 @@ class _Bar:
 
 
 class _Lines:
+    """Estimates the time left from the current stage alone, since other stages say nothing about its speed."""
+
     def __init__(self) -> None:
+        self.stage = ""
+        self.first_done = 0
         self.started = self.printed = time.monotonic()
 
     def advance(self, what: str, done: int, total: int) -> None:
         now = time.monotonic()
         if not what:
             return
-        if not done:
-            self.started = now
+        if what != self.stage or done <= self.first_done:
+            self.stage, self.first_done, self.started = what, done, now
         elif done < total and now - self.printed >= PROGRESS_LINE_S:
-            self.printed, left = now, (now - self.started) * (total - done) / done
+            self.printed = now
+            left = (now - self.started) * (total - done) / (done - self.first_done)
             click.echo(clean(f"{what}: {done / total:.0%}, about {left:,.0f} s left"), err=True)
+
+
+@contextmanager
+def check_progress(advance: Callable[[str, int, int], None], named: bool) -> Iterator[Callable[[str, int, int], None]]:
+    """Shows how much of its budget a long search has used. Yields the function to call before each check.
+
+    Checks differ too much in cost for their number to measure progress.
+    named: whether the other checks are shown too, by name alone.
+    """
+    from tracekit.execution import STEPS_PER_SECOND, Budget, watching_budgets
+
+    current = ""
+
+    def start_check(name: str, done: int, total: int) -> None:
+        nonlocal current
+        current = name
+        if named:
+            advance(f"checking {name}", 0, 0)
+
+    def show_search(budget: Budget) -> None:
+        if current and math.isfinite(budget.seconds):
+            allowed = int(budget.seconds * STEPS_PER_SECOND)
+            advance(f"{current}, searching within its {budget.seconds:g} s budget", budget.steps, allowed)
+
+    with watching_budgets(show_search):
+        yield start_check
 
 
 @contextmanager

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from tracekit.base.arrays import Int64
 from tracekit.kernels import linearizability_transitions as moves
 
@@ -15,54 +13,63 @@ class Replay:
     the end of the part before the last plain write.
     """
 
-    def __init__(self, actions: Int64, steps: list[tuple[int, int]], transitions: Int64, value: Any = 0) -> None:
-        self.actions, self.steps, self.transitions = actions, steps, transitions
-        self.used = {op for op, _ in steps if op >= 0}
-        self.value = int(value)
-        self.open: dict[int, int] = {}
-        self.parts: list[list[int]] = [[]]
-        self.done: set[int] = set()
+    def __init__(self, actions: Int64, steps: list[tuple[int, int]], transitions: Int64, value: int = 0) -> None:
+        self._actions = actions
+        self._steps = steps
+        self._transitions = transitions
+        self._value = value
+        self._used = {op for op, _ in steps if op >= 0}
+        self._done: set[int] = set()
+        self._parts: list[list[int]] = [[]]
+        self._waiting: dict[int, int] = {}
+        """The observers that are not satisfied yet, and how many parts there were when each was invoked."""
 
     @property
     def order(self) -> list[int]:
         """The linearization so far."""
-        return [op for part in self.parts for op in part]
+        return [op for part in self._parts for op in part]
 
     def step(self, event: int) -> None:
         """Processes one event. An operation that completes must have taken effect afterward."""
         op = event >> 1
         if not event & 1:
-            self.open[op] = len(self.parts)
-            self._answer(self.value, hidden=False)
+            self._invoke(op)
             return
-        if op not in self.done and op not in self.used and self.actions[op, moves.PLAIN]:
+        if op not in self._done and op not in self._used and self._actions[op, moves.PLAIN]:
             self._hide(op)
-        while op not in self.done:
-            step, state = self.steps.pop()
+        while op not in self._done:
+            step, state = self._steps.pop()
             if step < 0:
                 self._hide(-1 - step)
             else:
                 self._use(step, state)
-        del self.open[op]
+
+    def _invoke(self, op: int) -> None:
+        if self._actions[op, moves.EFFECT] != moves.STAYS:
+            return
+        if moves.fits(self._actions, op, self._value, self._transitions):
+            self._place(op, -1)
+        else:
+            self._waiting[op] = len(self._parts)
 
     def _use(self, op: int, state: int) -> None:
-        if self.actions[op, moves.PLAIN]:
-            self.parts.append([])
-        self.value = state
+        if self._actions[op, moves.PLAIN]:
+            self._parts.append([])
+        self._value = state
         self._place(op, -1)
-        self._answer(self.value, hidden=False)
+        self._satisfy(list(self._waiting), state, -1)
 
     def _hide(self, op: int) -> None:
         self._place(op, -2)
-        self._answer(self.actions[op, moves.EFFECT], hidden=True)
+        open_then = [observer for observer, parts in self._waiting.items() if parts < len(self._parts)]
+        self._satisfy(open_then, int(self._actions[op, moves.EFFECT]), -2)
 
-    def _answer(self, value: Any, *, hidden: bool) -> None:
-        for op, parts in self.open.items():
-            observer = self.actions[op, moves.EFFECT] == moves.STAYS
-            there = not hidden or parts < len(self.parts)
-            if observer and there and op not in self.done and moves.fits(self.actions, op, value, self.transitions):
-                self._place(op, -2 if hidden else -1)
+    def _satisfy(self, observers: list[int], value: int, part: int) -> None:
+        for op in observers:
+            if moves.fits(self._actions, op, value, self._transitions):
+                del self._waiting[op]
+                self._place(op, part)
 
     def _place(self, op: int, part: int) -> None:
-        self.done.add(op)
-        self.parts[part].append(op)
+        self._done.add(op)
+        self._parts[part].append(op)

@@ -404,9 +404,9 @@ class Sweep:
             steps.append((int(self.log[node, 1]), int(self.log[node, 2])))
             node = int(self.log[node, 0])
         first = self.subhistories.initial[self.subhistories.key[events[:1] >> 1]]
-        replay = Replay(self.actions, steps, self.transitions.table, *first)
-        for event in events:
-            replay.step(int(event))
+        replay = Replay(self.actions, steps, self.transitions.table, *first.tolist())
+        for event in events.tolist():
+            replay.step(event)
         return replay.order
 
 
