@@ -6,7 +6,8 @@ and memory. If words are given, only lines that contain one of them are run. FOL
 An environment variable holds each peer's command. It gets the recording as its last argument, and must exit with 0 if
 the history is valid and with 1 if not:
 
-    PORCUPINE    a program with github.com/anishathalye/porcupine that reads the format `porcupine` of the workloads
+    PORCUPINE    a program with github.com/anishathalye/porcupine whose models have a hash function. It reads
+                 Jepsen's EDN, folders of that, and the format `porcupine` of the workloads
     FASTLIN      github.com/solarrabbit99/fastlin
     AWDIT_RC     github.com/lassemoldrup/AWDIT, for read committed
     AWDIT_CC     the same, for causal consistency
@@ -46,14 +47,14 @@ BASELINES = {
     "protobuf": [*PYTHON, PARSE_OTLP],
     "columns": [*PYTHON, READ_COLUMNS],
     "orjson": [*PYTHON, PARSE_JSON],
-    "libraries": [*PYTHON, "import numpy, pyarrow.parquet"],
+    "libraries": [*PYTHON, "import numpy, pyarrow"],
     "click": [*PYTHON, "import click"],
 }
 PEERS = {
     "PORCUPINE": "porcupine", "FASTLIN": "fastlin", "AWDIT_RC": "plume", "AWDIT_CC": "plume", "VERISTRONG": "bincode",
     "GO_ELLE": "edn",
 }  # fmt: skip
-"""The format that each peer reads."""
+"""The format that each peer reads. Porcupine needs its own only in place of Parquet."""
 PARQUET, LATER_RUN = "Parquet", "later run"
 SAMPLE = str(ROOT / "sample_traces" / "raft-figure8.parquet")
 
@@ -78,15 +79,23 @@ class Line:
 
 
 LINEAR, CAUSAL = "--check consistency.linearizable", "--check consistency.causal-convergence"
+SERIALIZABLE = "--expect strong-session-serializable"
 LINES = (
     Line("register, 1000 keys", "register-1000.parquet", LINEAR, "PORCUPINE"),
     Line("register, a stale read", "register-1000-broken.parquet", LINEAR, "PORCUPINE"),
     Line("register from EDN, no flags", "register-1000.edn", "", "PORCUPINE"),
     Line("register, one key", "register-1.parquet", LINEAR, "columns"),
     Line("kv with appends, 100k", "kv-100k.parquet", LINEAR, "PORCUPINE"),
+    Line("kv with appends from EDN, 100k", "kv-100k.edn", "", "PORCUPINE"),
     Line("kv with appends", "kv-1M.parquet", LINEAR, "PORCUPINE"),
     Line("compare-and-set, 100k", "cas-100k.parquet", LINEAR, "PORCUPINE"),
+    Line("compare-and-set from EDN, 100k", "cas-100k.edn", "", "PORCUPINE"),
     Line("compare-and-set", "cas-1M.parquet", LINEAR, "PORCUPINE"),
+    Line("timeouts, 2k", "timeouts.edn", "", "PORCUPINE"),
+    Line("timeouts, 2k, a violation", "timeouts-broken.edn", "", "libraries"),
+    Line("timeouts and hot keys, 20k", "timeouts-hot-keys.edn", "", "PORCUPINE"),
+    Line("small history", "small.edn", "", "PORCUPINE"),
+    Line("small histories, 1000 files", "small-histories", "", "PORCUPINE"),
     Line("queue", "queue.parquet", LINEAR, "FASTLIN"),
     Line("stack", "stack.parquet", LINEAR, "FASTLIN"),
     Line("causal store, 100 sessions", "causal-100.parquet", CAUSAL, "AWDIT_CC"),
@@ -96,7 +105,8 @@ LINES = (
     Line("txn read committed", "transactions-20.plume", "--expect read-committed", "AWDIT_RC"),
     Line("txn causal, 1000 sessions", "transactions-1000.parquet", "--expect causal", "columns"),
     Line("txn causal, 1000, one step each", "causal-1000.plume", "--expect causal", "libraries"),
-    Line("txn serializable, 8M steps", "serializable-1M.parquet", "--expect strong-session-serializable", "columns"),
+    Line("txn serializable, 8M steps", "serializable-1M.parquet", SERIALIZABLE, "columns"),
+    Line("txn serializable, hot keys, 20k", "serializable-hot-keys.plume", SERIALIZABLE, "libraries"),
     Line("txn snapshot, 10k", "snapshot-10k.parquet", "--expect strong-session-snapshot", "VERISTRONG"),
     Line("txn list-append, 100k", "lists-100k.edn", "--expect strict-serializable", "GO_ELLE"),
     Line("text: JSON Lines", "register-1000.jsonl", LINEAR, PARQUET),
@@ -117,6 +127,8 @@ LINES = (
     Line("first run: compare-and-set, 100k", "cas-100k.parquet", LINEAR, LATER_RUN),
     Line("first run: register from EDN", "register-1000.edn", "", LATER_RUN),
     Line("first run: Raft, 1.18M events", "raft.parquet", "", LATER_RUN),
+    Line("first run: timeouts, 2k", "timeouts.edn", "", LATER_RUN),
+    Line("small history, start-up", "small.edn", "", "libraries"),
     Line("small trace", SAMPLE, "", "libraries"),
     Line("--help", "", "", "click"),
 )  # fmt: skip
@@ -148,7 +160,11 @@ def other_command(line: Line, folder: Path) -> tuple[str, list[str], int]:
         return line.other, [*BASELINES[line.other], path], 0
     if line.other in PEERS:
         peer = shlex.split(os.environ.get(line.other, ""))
-        return line.other, peer and [*peer, recording(f"{workload}.{PEERS[line.other]}", folder)], line.exit_code
+        if not peer:
+            return line.other, [], line.exit_code
+        reads_the_same = line.other == "PORCUPINE" and not line.recording.endswith(".parquet")
+        own = path if reads_the_same else recording(f"{workload}.{PEERS[line.other]}", folder)
+        return line.other, [*peer, own], line.exit_code
     if line.other == PARQUET:
         return PARQUET, [*TRACEKIT, "analyze", recording(f"{workload}.parquet", folder), *LINEAR.split()], 0
     return line.other, [*TRACEKIT, *arguments(line, path)], line.exit_code

@@ -35,7 +35,15 @@ class Cost(NamedTuple):
 
 
 def run(command: Sequence[str], folder: Path, exit_code: int, first_run: bool = False) -> Cost:
-    """Runs a command once. Raises ChildProcessError if it ends with another code, since a wrong verdict has no time.
+    """Runs a command once. Raises ChildProcessError if it ends with another code, since a wrong verdict has no time."""
+    code, cost = launch(command, folder, first_run)
+    if code != exit_code:
+        raise ChildProcessError(f"ended with {code} instead of {exit_code}")
+    return cost
+
+
+def launch(command: Sequence[str], folder: Path, first_run: bool = False) -> tuple[int, Cost]:
+    """Runs a command once, and returns its exit code and its cost.
 
     first_run: start with an empty cache of compiled kernels.
     """
@@ -43,12 +51,10 @@ def run(command: Sequence[str], folder: Path, exit_code: int, first_run: bool = 
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
     with tempfile.TemporaryDirectory() as cache:
         environment |= {"TRACEKIT_CACHE": cache} if first_run else {}
-        launch = [sys.executable, "-S", "-c", LAUNCHER, *command]
-        done = subprocess.run(launch, stdout=subprocess.PIPE, text=True, check=True, env=environment, cwd=folder)
+        launcher = [sys.executable, "-S", "-c", LAUNCHER, *command]
+        done = subprocess.run(launcher, stdout=subprocess.PIPE, text=True, check=True, env=environment, cwd=folder)
     code, *cost = json.loads(done.stdout.splitlines()[-1])
-    if code != exit_code:
-        raise ChildProcessError(f"ended with {code} instead of {exit_code}")
-    return Cost(*cost)
+    return code, Cost(*cost)
 
 
 def medians(costs: Sequence[Cost]) -> Cost:

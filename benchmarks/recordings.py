@@ -24,6 +24,7 @@ import pyarrow.parquet as pq
 
 from benchmarks import etcd, raft, registers
 from benchmarks.workloads import WORKLOADS
+from benchmarks.workloads.timeouts import RegisterTest
 
 ROW_GROUP = 1 << 20
 
@@ -193,9 +194,26 @@ def otlp_protobuf(path: Path, n: int) -> None:
         file.writelines(parse_request(line.encode(), JSON).SerializeToString() for line in otlp(n))
 
 
+def register_test(path: Path, n: int, **settings: Any) -> None:
+    """Jepsen's compare-and-set test of n calls. Unless the settings say otherwise, 5% of them time out."""
+    RegisterTest(calls=n, **settings).edn(path)
+
+
+def small_histories(folder: Path, n: int) -> None:
+    """A folder of histories with n calls in all and 50 in each, as a nightly test leaves them."""
+    folder.mkdir(parents=True, exist_ok=True)
+    for number in range(n // 50):
+        RegisterTest(calls=50, clients=5, timeouts=0.02, seed=number).edn(folder / f"run-{number:04}.edn")
+
+
 MILLION = 1_000_000
 
 RECORDINGS: dict[str, tuple[Callable[[Path, int], None], int]] = {
+    "timeouts.edn": (register_test, 2000),
+    "timeouts-broken.edn": (partial(register_test, bug="wiped-key"), 2000),
+    "timeouts-hot-keys.edn": (partial(register_test, clients=30, keys=100, timeouts=0.02), 20_000),
+    "small.edn": (partial(register_test, clients=5), 50),
+    "small-histories": (small_histories, 50_000),
     "crowd.parquet": (partial(crowd, processes=100_000), MILLION),
     "clocks.parquet": (partial(clocks, processes=10), 10 * MILLION),
     "clocks-large.parquet": (partial(clocks, processes=16), 100 * MILLION),

@@ -5,10 +5,11 @@ import shlex
 import pyarrow.parquet as pq
 import pytest
 
-from benchmarks import large, raft
+from benchmarks import large, raft, timeouts
 from benchmarks.__main__ import LINEAR, LINES, SAMPLE, Line, compare
 from benchmarks.recordings import RECORDINGS, record
 from benchmarks.workloads import WORKLOADS
+from benchmarks.workloads.timeouts import RegisterTest
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import main
 from tracekit.inputs.reading import read_trace
@@ -27,8 +28,8 @@ def small(name, folder, size=SMALL):
 )
 def test_every_line_has_the_verdict_that_the_table_expects(line, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    size = {"raft.parquet": 50, "etcd.log": 10**5, "etcd.wal": 10**5}.get(line.recording, SMALL)
-    path = small(line.recording, tmp_path, 60_000 if line.exit_code else size)
+    size = {"raft.parquet": 50, "etcd.log": 10**5, "etcd.wal": 10**5, "small-histories": 200}.get(line.recording, SMALL)
+    path = small(line.recording, tmp_path, 60_000 if line.recording.endswith("-broken.parquet") else size)
     with pytest.raises(SystemExit) as ended:
         main(["analyze", str(path), *shlex.split(line.options)])
     assert ended.value.code == line.exit_code
@@ -98,3 +99,11 @@ def test_the_long_history_has_one_stale_read_across_its_stretches(tmp_path, monk
     cost, result = large.measure(small("register-large-broken.parquet", tmp_path, 90_000), "--max-memory 2GB")
     assert large.describe(result) == "180,000 events; violated: consistency.linearizable" and cost.megabytes > 50
     assert max(check["violations_total"] for check in result["checks"] if check["required"]) == 1
+
+
+@pytest.mark.slow
+def test_a_peer_that_disagrees_or_gives_up_is_reported(tmp_path):
+    RegisterTest(calls=10).edn(tmp_path / "tiny.edn")
+    trials = [timeouts.run_trial(2, tmp_path, peer) for peer in (["false"], ["sh", "-c", "exit 3"])]
+    summary = timeouts.summarize(trials)
+    assert "tracekit decided 2 and Porcupine 1" in summary and "different verdicts: [2]" in summary

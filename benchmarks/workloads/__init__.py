@@ -40,6 +40,7 @@ WORKLOADS: dict[str, tuple[Callable[[int], Calls | Sessions | ListAppends], int]
     "transactions-20": (partial(register_transactions, snapshots=False), MILLION // 8),
     "transactions-1000": (partial(register_transactions, snapshots=False, sessions=1000), MILLION // 8),
     "serializable-1M": (partial(register_transactions, snapshots=False), MILLION),
+    "serializable-hot-keys": (partial(register_transactions, snapshots=False, sessions=50, keys=100), 20_000),
     "snapshot-10k": (partial(register_transactions, snapshots=True), 10_000),
     "lists-100k": (list_appends, 100_000),
 }
