@@ -276,7 +276,7 @@ def _advice(subhistories: Subhistories, findings: Findings, options: Options) ->
     if any(left.reason.code in (Why.BUDGET, Why.MEMORY) for left in undecided):
         tried.append(f"--check consistency.linearizable --budget {max(10 * options.budget_s, 600):g}s")
     if any(left.crashed for left in undecided):
-        tried.append("have clients retry or read back operations that got no response, since each one doubles the work")
+        tried.append("have clients retry or read back operations that got no response, since each can double the work")
     if subhistories.actions.calls is None:
         tried.append("write unique values, since keys with unique values need no search")
     tried += dict.fromkeys(left.advice for left in undecided if left.advice)
