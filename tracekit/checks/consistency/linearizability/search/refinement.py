@@ -54,7 +54,7 @@ def decide_key(sweep: Sweep, states: Sequence[int], budget: Budget, scale: int) 
 
 
 class _Refinement:
-    """The search of one key. The checkpoints are those of the beam, so each ends a prefix that has a linearization."""
+    """The search of one key. Each checkpoint ends a prefix that has a linearization. The first has dropped nothing."""
 
     def __init__(self, sweep: Sweep, states: Sequence[int], budget: Budget, scale: int) -> None:
         self._sweep = sweep
@@ -83,25 +83,29 @@ class _Refinement:
     def _overcome(self, obstacle: int) -> Stuck | Undecided | None:
         """Gets past an event (None), proves that the key has no linearization, or reaches a limit."""
         sweep = self._sweep
+        last = self._checkpoints[-1]
         turn, limit, later = 0, None, None
         while limit is None and self._budget.left >= 0:
+            spent_before = sweep.spent
             status = self._widen(obstacle, turn)
             if status == HOLDS:
                 return None
             if status == STUCK and not sweep.dropped:
                 return sweep.stuck(0)
             limit = sweep.limit
-            if stuck := self._refute(obstacle, turn):
+            # Only the exact sweep can name just the values that were possible, so it goes first.
+            fair_share = max(sweep.spent - spent_before, FIRST_STEPS * GROWTH**turn)
+            if stuck := self._refute_exactly(obstacle, fair_share) or self._refute_nearby(obstacle, turn):
                 return stuck
-            later = later or self._look_ahead(turn)
+            later = later or self._look_ahead(last, turn)
             if later and turn >= PATIENCE:
                 break
             turn += 1
-        return later or self._give_up_at(obstacle, limit or self._budget.spent)
+        return later or self._give_up(last, obstacle, limit or self._budget.spent)
 
-    def _give_up_at(self, obstacle: int, reason: Statement) -> Undecided:
+    def _give_up(self, last: Checkpoint, obstacle: int, reason: Statement) -> Undecided:
         """Reports the obstacle, and not the event at which the last attempt happened to be."""
-        self._sweep.restore(self._checkpoints[-1])
+        self._sweep.restore(last)
         self._sweep.advance_to(obstacle, NARROW, Budget(math.inf), self._scale)
         return self._sweep.give_up(reason)
 
@@ -118,23 +122,32 @@ class _Refinement:
                 return status
         return STUCK
 
-    def _refute(self, obstacle: int, turn: int) -> Stuck | None:
-        """Where a sweep that misses no configuration gets stuck, if one does within this turn's steps.
+    def _refute_exactly(self, obstacle: int, steps: int) -> Stuck | None:
+        """Continues the exact sweep toward the obstacle. Its checkpoint replaces those that it passes."""
+        sweep, checkpoints = self._sweep, self._checkpoints
+        while len(checkpoints) > 1 and not checkpoints[1].dropped:
+            del checkpoints[0]
+        until = sweep.spent + steps
+        sweep.restore(checkpoints[0])
+        while self._budget.left >= 0:
+            stop = checkpoints[1].event if len(checkpoints) > 1 else obstacle + 1
+            status = sweep.advance_to(stop, EXACT, self._budget, self._scale, until - sweep.spent)
+            if status != HOLDS or stop > obstacle:
+                return sweep.stuck(0) if status == STUCK else None
+            checkpoints[:2] = [sweep.save()]
+        return None
 
-        Finer sweeps go first, because they can name the possible values more closely.
-        """
-        end = obstacle + 1
-        complete = next(checkpoint for checkpoint in reversed(self._checkpoints) if not checkpoint.dropped)
-        stuck = self._try_to_refute(complete, end, EXACT, turn)
-        if stuck or self._all_states is None:
-            return stuck
-        attempts = [(complete, MERGED)]
+    def _refute_nearby(self, obstacle: int, turn: int) -> Stuck | None:
+        """Tries the sweeps that accept too much, from the finest to the coarsest."""
+        if self._all_states is None:
+            return None
+        attempts = [(self._checkpoints[0], MERGED)]
         for checkpoint in self._before(obstacle, turn):
             if checkpoint.dropped:
                 loose = self._sweep.loosen(checkpoint, self._all_states)
                 attempts += [(loose, EXACT), (loose, MERGED)]
         for checkpoint, precision in attempts:
-            if stuck := self._try_to_refute(checkpoint, end, precision, turn):
+            if stuck := self._try_to_refute(checkpoint, obstacle + 1, precision, turn):
                 return stuck
         return self._refute_one_value(obstacle, turn, self._all_states)
 
@@ -154,11 +167,11 @@ class _Refinement:
                     return replace(stuck, values=tuple(others))
         return None
 
-    def _look_ahead(self, turn: int) -> Stuck | None:
-        """A violation in the rest of the key, whatever happened until the last checkpoint."""
+    def _look_ahead(self, checkpoint: Checkpoint, turn: int) -> Stuck | None:
+        """A violation in the rest of the key, whatever happened until a checkpoint."""
         if self._all_states is None:
             return None
-        loose = self._sweep.loosen(self._checkpoints[-1], self._all_states)
+        loose = self._sweep.loosen(checkpoint, self._all_states)
         return self._try_to_refute(loose, self._end, MERGED, turn)
 
     def _try_to_refute(self, checkpoint: Checkpoint, end: int, precision: Precision, turn: int) -> Stuck | None:
