@@ -101,7 +101,7 @@ def _full(shape: Any, number: Any, dtype: Any = None) -> Any:
 
 _NUMPY = SimpleNamespace(
     **{kind.__name__: _NarrowType(kind) for kind in NARROW_TYPES},
-    **{function.__name__: partial(_create, function) for function in (np.empty, np.zeros, np.ones)},
+    **{name: partial(_create, getattr(np, name)) for name in ("empty", "zeros", "ones")},
     bool_=_NarrowType(np.bool_),
     int64=np.int64,
     float64=np.float64,
@@ -115,7 +115,7 @@ _NUMPY = SimpleNamespace(
 @cache
 def _rebind(function: FunctionType) -> FunctionType:
     """The kernel, with widened constants and rebound callees as its globals."""
-    names = {}
+    names: dict[str, Any] = {}
     for name in function.__globals__.keys() & function.__code__.co_names:
         value = function.__globals__[name]
         if value is np:
