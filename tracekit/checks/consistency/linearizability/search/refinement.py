@@ -93,9 +93,11 @@ class _Refinement:
             if status == STUCK and not sweep.dropped:
                 return sweep.stuck(0)
             limit = sweep.limit
+            steps = FIRST_STEPS * GROWTH**turn
+            if self._all_states is None:  # Nothing else can refute the key, so the exact sweep gets most of the work.
+                steps = max(steps, GROWTH * (sweep.spent - spent_before))
             # Only the exact sweep can name just the values that were possible, so it goes first.
-            fair_share = max(sweep.spent - spent_before, FIRST_STEPS * GROWTH**turn)
-            if stuck := self._refute_exactly(obstacle, fair_share) or self._refute_nearby(obstacle, turn):
+            if stuck := self._refute_exactly(obstacle, steps) or self._refute_nearby(obstacle, turn):
                 return stuck
             later = later or self._look_ahead(last, turn)
             if later and turn >= PATIENCE:
