@@ -44,8 +44,11 @@ FIRST_STEPS = 100_000
 PATIENCE = 3
 """After this turn, a violation further on is reported without deciding whether the obstacle is an earlier one."""
 
-CHECKPOINT_EVERY, MAX_CHECKPOINTS = 32, 256
-"""The events between checkpoints, and the number from which the older ones are thinned out."""
+CHECKPOINT_EVERY, LONGEST_STRIDE = 32, 512
+"""The events between checkpoints near an obstacle, and far from one."""
+
+MAX_CHECKPOINTS = 256
+"""From this number on, the older checkpoints are thinned out."""
 
 
 def decide_key(sweep: Sweep, states: Sequence[int], budget: Budget, scale: int) -> Stuck | Undecided | None:
@@ -68,17 +71,30 @@ class _Refinement:
         """Follows the narrow beam from obstacle to obstacle."""
         sweep = self._sweep
         sweep.restore(self._checkpoints[0])
-        while sweep.event < self._end:
-            stop = min(sweep.event + CHECKPOINT_EVERY, self._end)
-            status = sweep.advance_to(stop, NARROW, self._budget, self._scale)
+        while (status := self._follow()) != HOLDS:
             if sweep.limit is not None:
                 return sweep.give_up(sweep.limit)
             if status == STUCK and not sweep.dropped:
                 return sweep.stuck(0)
-            if status == STUCK and (outcome := self._overcome(sweep.event)) is not None:
+            if (outcome := self._overcome(sweep.event)) is not None:
                 return outcome
             self._save()
         return None
+
+    def _follow(self) -> int:
+        """Advances the narrow beam as far as it gets. Checkpoints cost time, so they are dense only near obstacles."""
+        sweep, stride, growth = self._sweep, CHECKPOINT_EVERY, 2
+        while True:
+            status = sweep.advance_to(min(sweep.event + stride, self._end), NARROW, self._budget, self._scale)
+            if status == HOLDS and sweep.event < self._end:
+                self._save()
+                stride = min(growth * stride, LONGEST_STRIDE)
+            elif status == STUCK and sweep.dropped and stride > CHECKPOINT_EVERY:
+                self._checkpoints.pop()
+                sweep.restore(self._checkpoints[-1])
+                stride, growth = CHECKPOINT_EVERY, 1
+            else:
+                return status
 
     def _overcome(self, obstacle: int) -> Stuck | Undecided | None:
         """Gets past an event (None), proves that the key has no linearization, or reaches a limit."""
