@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import ast
 import graphlib
+import os
 import re
 import subprocess
 import sys
+import tempfile
 from collections import defaultdict
 from collections.abc import Iterator
 from functools import cache
@@ -150,9 +152,10 @@ def test_kernels_use_numpy_only() -> None:
 
 
 def loaded_by(code: str) -> set[str]:
-    out = subprocess.run(
-        [sys.executable, "-c", f"{code}\nimport sys; print(*sys.modules)"], capture_output=True, text=True, check=True
-    )
+    command = [sys.executable, "-c", f"{code}\nimport sys; print(*sys.modules)"]
+    with tempfile.TemporaryDirectory() as cache:  # Earlier runs could make it pay to compile.
+        environment = os.environ | {"TRACEKIT_CACHE": cache}
+        out = subprocess.run(command, capture_output=True, text=True, check=True, env=environment)
     return set(out.stdout.split())
 
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+import itertools
 import logging
 import os
 import subprocess
 import sys
-from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
@@ -33,7 +33,7 @@ def nothing_compiled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
     monkeypatch.setenv("TRACEKIT_CACHE", str(tmp_path))
     monkeypatch.setattr(engine, "_loaded", {})
     monkeypatch.setattr(engine, "_cache_misses", set())
-    monkeypatch.setattr(engine, "_interpreted", Counter())
+    monkeypatch.setattr(engine, "_interpreted_ms", {})
     monkeypatch.setattr(logging.getLogger("tracekit.kernels"), "filters", [])
     cache.say_once.cache_clear()
     yield
@@ -54,6 +54,7 @@ needs_linker = pytest.mark.skipif(not linker.is_supported(), reason="LLVM loads 
 def runs_compiled(work: int) -> bool:
     """As in a run of its own."""
     engine._loaded.clear()
+    engine._cache_misses.clear()
     assert engine.kernels("order", work).extent(VALUES, ALL) == (-7, 2**62)
     return any(isinstance(kernel, machine_code.MachineCode) for kernel in engine._loaded.values())
 
@@ -63,9 +64,16 @@ def test_kernels_are_compiled_where_that_pays() -> None:
     assert [runs_compiled(work) for work in (MUCH - 1, MUCH, MUCH - 1)] == [False, True, False]
 
 
-def test_many_smaller_tasks_add_up_but_tiny_ones_do_not() -> None:
-    assert not any(runs_compiled(MUCH // 200) for _ in range(400 * engine.MANY_TASKS))
-    compiled = [runs_compiled(MUCH // 2) for _ in range(2 * engine.MANY_TASKS)]
+@pytest.mark.parametrize("in_one_run", [True, False])
+def test_many_smaller_tasks_add_up_but_tiny_ones_do_not(in_one_run, monkeypatch) -> None:
+    ticks = itertools.count(step=engine.COMPILE_AFTER_MS / 10_000)
+    monkeypatch.setattr(engine, "time", SimpleNamespace(perf_counter=lambda: next(ticks)))
+    assert not any(runs_compiled(engine.LOAD_FROM - 1) for _ in range(100))
+    compiled = []
+    for _ in range(11):
+        compiled.append(runs_compiled(engine.LOAD_FROM))
+        if not in_one_run:
+            engine._interpreted_ms.clear()
     assert compiled[-1] and not any(compiled[:-1])
 
 

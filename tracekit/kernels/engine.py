@@ -1,14 +1,15 @@
 """Decides whether kernels run interpreted or compiled.
 
-Small jobs run interpreted, because compiling would take longer than the job. A large job, or many small ones that add
-up, gets machine code. If compiling or loading fails, kernels run interpreted and a note says why.
+Small jobs run interpreted, because compiling would take longer than the job. A large job gets machine code, and so does
+a kernel whose smaller jobs have added up, in this run or in earlier ones. The choice never changes a result. If
+compiling or loading fails, kernels run interpreted and a note says why.
 """
 
 from __future__ import annotations
 
 import importlib
 import threading
-from collections import Counter
+import time
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cache, partial
@@ -22,8 +23,8 @@ COMPILE_FROM = 50_000
 """The work (events, or search steps) from which it pays to compile a kernel, or to start LLVM to load one."""
 LOAD_FROM = 500
 """The work from which it pays to load a compiled kernel, if LLVM is not needed or has started."""
-MANY_TASKS = 10
-"""Smaller tasks, such as one for each key, are compiled once they add up to this many times `COMPILE_FROM`."""
+COMPILE_AFTER_MS = 500
+"""A kernel is compiled once interpreting it has taken about as long as compiling it would."""
 
 LLVM_BYTES = 64 << 20
 """What loading LLVM, or compiling a kernel, may allocate. LLVM ends the process if it cannot."""
@@ -34,10 +35,10 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 _loaded: dict[tuple[FunctionType, object], Callable[..., Any]] = {}
 """The compiled kernels, by plain function and argument types. One that cannot be compiled stands for itself."""
-_cache_misses: set[FunctionType] = set()
-"""Cache misses; small jobs skip the lookup."""
-_interpreted: Counter[str] = Counter()
-"""The work of the smaller tasks so far, by file."""
+_cache_misses: set[tuple[FunctionType, object]] = set()
+"""Small jobs do not look these up again."""
+_interpreted_ms: dict[FunctionType, int] = {}
+"""How long each kernel has been interpreted for jobs of at least `LOAD_FROM`, including earlier runs."""
 _loading = threading.Lock()
 
 
@@ -54,9 +55,6 @@ def kernels(name: str, work: int) -> Kernels:
     name: a module in ``tracekit/kernels``.
     work: events times passes, or expected search steps, for the whole task rather than one call.
     """
-    if LOAD_FROM <= work < COMPILE_FROM:
-        _interpreted[name] += work
-        work = COMPILE_FROM if _interpreted[name] >= MANY_TASKS * COMPILE_FROM else work
     return Kernels(importlib.import_module(f"tracekit.kernels.{name}"), work)
 
 
@@ -70,38 +68,60 @@ class Kernels:
         member = getattr(self._file, name)
         if not isinstance(member, FunctionType):
             return member
-        return partial(self._call if self._pays(member) else interpret, member)
-
-    def _pays(self, function: FunctionType) -> bool:
-        if self._work >= COMPILE_FROM:
-            return True
-        if self._work < LOAD_FROM or function in _cache_misses:
-            return False
-        return bool(_loaded) or _loads_without_llvm()
+        return partial(self._call if self._work >= LOAD_FROM else interpret, member)
 
     def _call(self, function: FunctionType, *arguments: Any) -> Any:
         with _loading:
-            chosen = self._choose(function, arguments) if _loads_without_llvm() or _has_llvm() else function
-        return interpret(function, *arguments) if chosen is function else chosen(*arguments)
+            chosen = self._choose(function, arguments)
+        if chosen is not function:
+            return chosen(*arguments)
+        started = time.perf_counter()
+        result = interpret(function, *arguments)
+        _add_interpreted(function, round(1000 * (time.perf_counter() - started)))
+        return result
 
     def _choose(self, function: FunctionType, arguments: tuple[Any, ...]) -> Callable[..., Any]:
         from tracekit.kernels.compiled.signatures import signature
 
-        types = signature(arguments)
-        if (function, types) not in _loaded:
-            try:
-                compiled = _load(function, types, may_compile=self._work >= COMPILE_FROM)
-            except Exception as error:
-                if self._work < COMPILE_FROM:  # The interpreter is fast enough, so there is nothing to report.
-                    return function
+        key = function, signature(arguments)
+        if key in _loaded:
+            return _loaded[key]
+        may_compile = self._work >= COMPILE_FROM or _time_interpreted(function) >= COMPILE_AFTER_MS
+        may_load = key not in _cache_misses and (bool(_loaded) or _loads_without_llvm())
+        if not (may_compile or may_load) or not (_loads_without_llvm() or _has_llvm()):
+            return function
+        try:
+            compiled = _load(*key, may_compile)
+        except Exception as error:
+            compiled = None
+            if may_compile:  # Otherwise the interpreter is fast enough, and there is nothing to report.
                 _report_failure(error)
                 compiled = function
-            if compiled is None:
-                _cache_misses.add(function)
-                return function
-            _cache_misses.discard(function)
-            _loaded[function, types] = compiled
-        return _loaded[function, types]
+        if compiled is None:
+            _cache_misses.add(key)
+            return function
+        _loaded[key] = compiled
+        return compiled
+
+
+def _time_interpreted(function: FunctionType) -> int:
+    from tracekit.kernels.compiled import cache
+
+    if function not in _interpreted_ms:
+        _interpreted_ms[function] = cache.tally(_tally_name(function))
+    return _interpreted_ms[function]
+
+
+def _add_interpreted(function: FunctionType, milliseconds: int) -> None:
+    from tracekit.kernels.compiled import cache
+
+    if milliseconds and (before := _time_interpreted(function)) < COMPILE_AFTER_MS:
+        _interpreted_ms[function] = before + milliseconds
+        cache.add_to_tally(_tally_name(function), min(milliseconds, COMPILE_AFTER_MS))
+
+
+def _tally_name(function: FunctionType) -> str:
+    return f"{function.__module__}.{function.__name__}.interpreted"
 
 
 def _load(function: FunctionType, types: Any, may_compile: bool) -> Callable[..., Any] | None:

@@ -54,6 +54,21 @@ def write(name: str, data: bytes) -> None:
                 file.write(_checksum(name, data) + data)
 
 
+def tally(name: str) -> int:
+    """The sum of what all runs have passed to `add_to_tally`."""
+    if home := folder():
+        with suppress(OSError):
+            return (home / name).stat().st_size
+    return 0
+
+
+def add_to_tally(name: str, amount: int) -> None:
+    """Adds to a small number. It is kept as the size of a file, so runs can append to it without a lock."""
+    if home := folder():
+        with suppress(OSError), (home / name).open("ab") as file:
+            file.write(bytes(amount))
+
+
 def _checksum(name: str, data: bytes) -> bytes:
     """It covers the name, because code for another kernel or processor would crash the process as damaged code does."""
     return hashlib.sha256(name.encode() + b"\0" + data).digest()
