@@ -178,10 +178,13 @@ def _measure(roles: Roles, names: Sequence[str], trace: Trace, rows: Int64) -> l
     elections = failed[order_by(failed.reason)].per("election")
     election_at = elections.facts.at[elections.bounds[:-1]]
     slices = (sections.slices(at) for at in (reigns.at, vacancies.at, election_at))
-    return [
-        Leadership(name, roles, trace, rows, reigns[led], vacancies[vacant], lengths[vacant], elections.between(lost))
-        for name, led, vacant, lost in zip(names, *slices, strict=True)
-    ]
+    groups = []
+    for name, led, vacant, lost in zip(names, *slices, strict=True):
+        own_elections = elections.between(lost) if len(elections) else elections
+        groups.append(
+            Leadership(name, roles, trace, rows, reigns[led], vacancies[vacant], lengths[vacant], own_elections)
+        )
+    return groups
 
 
 @check("timing.leaders", applies=has_leaders, measured=True, only_measures=lambda execution: True)

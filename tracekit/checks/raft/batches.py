@@ -25,14 +25,14 @@ from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.facts import expand_ranges
 from tracekit.checks.rules.gaps import with_coverage_renamed
 from tracekit.checks.rules.sections import Sections, SectionsDiffer, name_in_section, sections_of
-from tracekit.execution import Execution, Options, transient
+from tracekit.execution import Execution, Options
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 T = TypeVar("T")
 
-MAX_CELLS = 4_000_000
+MAX_CELLS = 8_000_000
 """The most rows times processes of a batch. Vector clocks and quorums have a cell for every process of a trace."""
 SHARED_FIELDS = ("name", "message", "peer", "index", "time_ns", "true_time_ns", "fault.process")
 """The fields that rules read besides Raft's own."""
@@ -83,9 +83,10 @@ class Batch:
         return Batch(self.numbers[chosen], self.trace.select(expand_ranges(begins, ends)[1]), sections, self._options)
 
 
-@transient
 class Batches:
     """All groups of a run, in batches. Get them with ``execution.derive(Batches)``.
+
+    They are not `transient`, because the checks of timing need them after the rules of Raft.
 
     groups: see `groups_of`. If there are none, there are no batches either.
     """
@@ -310,6 +311,6 @@ def _rename(column: Column, section: Int64, rename: Callable[[int, str], str]) -
     owner = np.where(old == column.code(""), 0, section[at])
     codes = np.full(len(column), -1, np.int32)
     pairs, codes[at] = factorize(owner * len(texts) + old)
-    used = (divmod(pair, len(texts)) for pair in pairs.tolist())
+    used = zip((pairs // len(texts)).tolist(), (pairs % len(texts)).tolist(), strict=True)
     renamed = [texts[code] and rename(number, texts[code]) for number, code in used]
     return Column(codes, column.valid, pa.array(renamed, pa.string()))
