@@ -32,7 +32,7 @@ from tracekit.trace.trace import Trace
 
 T = TypeVar("T")
 
-MAX_CELLS = 8_000_000
+MAX_CELLS = 4_000_000
 """The most rows times processes of a batch. Vector clocks and quorums have a cell for every process of a trace."""
 SHARED_FIELDS = ("name", "message", "peer", "index", "time_ns", "true_time_ns", "fault.process")
 """The fields that rules read besides Raft's own."""

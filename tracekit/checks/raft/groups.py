@@ -56,8 +56,10 @@ def _rows_by_group(trace: Trace) -> Iterator[tuple[str, Int64]]:
     rows = np.flatnonzero(column.present)
     rows = rows[order_by(factorize(column.values[rows])[1])]
     shared = np.flatnonzero(_concerns_server(trace) & ~column.present)
-    for own in sorted(np.split(rows, 1 + np.flatnonzero(np.diff(column.values[rows]))), key=lambda own: int(own[0])):
-        name = str(column.at(own[0]))
+    bounds = [0, *(1 + np.flatnonzero(np.diff(column.values[rows]))).tolist(), len(rows)]
+    names = column.take(rows[bounds[:-1]])
+    for number in order_by(rows[bounds[:-1]]).tolist():
+        name, own = str(names.at(number)), rows[bounds[number] : bounds[number + 1]]
         if len(shared):
             concerned = isin(trace.process[shared], trace.process[own]) | (trace.kind[shared] == Kind.FAULT)
             yield name, np.sort(np.append(own, shared[concerned]))
@@ -76,6 +78,8 @@ def _rows_by_generation(execution: Execution, rows: Int64) -> list[Int64]:
     If all of them do, that is a new cluster. Otherwise a process is back in the old one once it reaches its old term.
     """
     trace, terms = execution.trace, execution.trace.get("raft.term")
+    if BOOTSTRAP not in trace.names:
+        return [rows]
     is_wipe = execution.derive(_wipes)[rows]
     if terms is None or terms.texts is not None or not is_wipe.any():
         return [rows]

@@ -290,6 +290,10 @@ class Timeline:
 
     def running_max(self, values: Int64) -> Int64:
         """The largest value so far within each process."""
+        if len(self.sections) > 1:  # Many processes with few events each are not worth a loop.
+            distinct, rank = factorize(values)
+            floor = self.process * len(distinct)
+            return distinct[np.maximum.accumulate(floor + rank) - floor].astype(values.dtype, copy=False)
         maxima = np.empty_like(values)
         for start, end in pairwise(np.append(np.flatnonzero(self.first), len(maxima)).tolist()):
             maxima[start:end] = np.maximum.accumulate(values[start:end])
