@@ -13,9 +13,7 @@ from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
-from tracekit.formats.captures import KERNEL_FROM
 from tracekit.formats.expressions import Expression
-from tracekit.formats.programs import compile_search
 from tracekit.formats.text import Rejects, offsets_of
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column, from_arrow
@@ -23,6 +21,8 @@ from tracekit.trace.columns import Column, from_arrow
 BATCH = 1 << 16
 MARK = b"\1"
 MAX_GROUPS = 9
+KERNEL_FROM = 1 << 20
+"""With fewer bytes, RE2 is done before the kernel is loaded."""
 PIECE, OVERLAP = 1 << 23, 1 << 18
 """A long text is searched in parallel, in pieces of `PIECE` bytes that extend `OVERLAP` bytes into the next piece."""
 
@@ -104,6 +104,8 @@ def _splice(pieces: list[Matches]) -> Matches | None:
 
 def _search_by_kernel(expression: Expression, data: bytes, begin: int, end: int) -> Matches | None:
     """Finds the matches by backtracking, which captures groups far faster than RE2. Returns None if it cannot."""
+    from tracekit.formats.programs import compile_search  # Only long texts need it.
+
     program = compile_search(expression.text)
     if program is None or program.groups[1:] != list(expression.groups) or data.find(MARK, begin, end) >= 0:
         return None
