@@ -26,6 +26,7 @@ from tracekit.checks.rules.facts import expand_ranges
 from tracekit.checks.rules.gaps import with_coverage_renamed
 from tracekit.checks.rules.sections import Sections, SectionsDiffer, name_in_section, sections_of
 from tracekit.execution import Execution, Options
+from tracekit.history.empty_columns import is_empty
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -285,7 +286,7 @@ def _all_names(trace: Trace) -> Iterator[str]:
 
 def _in_sections(field: str, column: AnyColumn, section: Int64) -> AnyColumn:
     """A column in which no name or message id occurs in two sections. `section` has the section of each row."""
-    if field == "message" and isinstance(column, Column):
+    if field == "message" and isinstance(column, Column) and not is_empty(column):
         return Column(factorize(combine_codes(section, factorize(column.values)[1]))[1], column.valid)
     if field not in (*PROCESS_FIELDS, CONFIGURATIONS):
         return _compact(column)
