@@ -73,6 +73,8 @@ CLUES = Clues(suspect=r'\{\s*\\?"[^"]*\\?"\s*:|"\s*:\s*\d+\s*[,}]', by_likeness=
 """An event's text can be anything, so only the remains of a clock show that one was lost."""
 _CLOCK = re.compile(rb'(?<!\S)(\S+) \{[^{}]*"\1\\?"\s*:\s*\d')
 """Matches a host followed by a clock that contains it."""
+_BEFORE_NAME = re.compile(rb"\{[^{}]*")
+_AFTER_NAME = re.compile(rb'\\?"\s*:\s*\d[^{}]*\}')
 _VISIBLE = re.compile(rb"\S")
 _HEADER = re.compile(rb"[^\n]*\(\?P?<(?:host|clock|event)>[^\n]*")
 
@@ -186,10 +188,20 @@ def _count_explained(matches: Matches, text: bytes) -> int:
     lines = 0
     for match, (begin, end) in enumerate(matches.spans.tolist()):
         host, clock, event = (matches.of(group, match) for group in GROUPS)
-        named = host and re.fullmatch(rb'\{[^{}]*"%s\\?"\s*:\s*\d[^{}]*\}' % re.escape(host), clock)
-        if named and not _CLOCK.search(event) and not text[end:].partition(b"\n")[0].strip():
+        if host and _has_entry(clock, host) and not _CLOCK.search(event) and not text[end:].partition(b"\n")[0].strip():
             lines += 1 + text.count(b"\n", begin, end)
     return lines
+
+
+def _has_entry(clock: bytes, host: bytes) -> bool:
+    """Whether a clock has an entry for a host. Compiling a pattern for each of a thousand hosts would be slow."""
+    key = b'"' + host
+    at = clock.find(key)
+    while at >= 0:
+        if _AFTER_NAME.fullmatch(clock, at + len(key)) and _BEFORE_NAME.fullmatch(clock, 0, at):
+            return True
+        at = clock.find(key, at + 1)
+    return False
 
 
 def _executions(data: bytes, delimiter: Expression | None, start: int, at: str) -> list[tuple[int, int, str]]:
