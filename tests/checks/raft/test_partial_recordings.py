@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from tests.checks.raft.events import Events
+from tracekit.checks.raft.view import Raft
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict
@@ -228,3 +229,12 @@ def test_indexes_from_zero_are_named() -> None:
         found = events.check(name)
         assert found.verdict is Verdict.UNKNOWN
         assert found.reasons[-1] == "raft.log_from is 0 at n1:5, but the first entry has index 1"
+
+
+@pytest.mark.parametrize("sender", ["n1", "n2"])
+def test_a_lost_send_is_noticed_at_any_server(sender: str) -> None:
+    events = Events("n1", "n2", "n3")
+    events.message(sender, "n3", "append_entries")
+    events("n3", "append_entries", "receive", message=99, peer=sender)
+    raft = Raft(Execution(events.trace()))
+    assert raft.assumed_whole.lost_sends.tolist() == [name == sender for name in raft.names]

@@ -517,4 +517,4 @@ def _among(names: Sequence[str], chosen: Collection[str]) -> Bool:
 
 def _pair_codes(first: Int64, second: Int64) -> Int64:
     """One code for each pair of 32-bit codes."""
-    return (first << 32) + second
+    return (first.astype(np.int64) << 32) + second
