@@ -96,7 +96,8 @@ def times_of(view: Timeline) -> Int64:
 
 def _ends_section(section: Int64) -> Bool:
     """Which of some facts, sorted by section, are the last of their section."""
-    return np.diff(section, append=-1) != 0
+    is_last: Bool = np.diff(section, append=-1) != 0
+    return is_last
 
 
 def next_stop(goes_on: Bool, at: Int64) -> Int64:
