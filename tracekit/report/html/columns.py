@@ -16,7 +16,7 @@ from tracekit.base.arrays import Rows, order_by
 from tracekit.execution import Execution
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.lists import lists_as_json
-from tracekit.report.html.packing import floats, numbers, size, texts
+from tracekit.report.html.packing import LEVEL_FOR_LISTS, floats, numbers, size, texts
 from tracekit.report.html.part import Part
 from tracekit.report.times import Times
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
@@ -180,7 +180,8 @@ class Columns:
             listed = lists_as_json(column, rows)
             distinct = list(dict.fromkeys(listed))
             codes = {text: code for code, text in enumerate(distinct)}
-            return {**texts(distinct, np.array([codes[text] for text in listed], np.int64)), "list": True}
+            coded = np.array([codes[text] for text in listed], np.int64)
+            return {**texts(distinct, coded, LEVEL_FOR_LISTS), "list": True}
         packed = _scalars(column, rows)
         if column.values.dtype != np.int64 or self.times.unit != "ns" or packed.get("top", 0) < CLOCK_RANGE:
             return packed

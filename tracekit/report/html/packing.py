@@ -23,6 +23,8 @@ SAMPLE = 1 << 16
 SAFE_INTEGER = 2**53 - 1
 MAX_STRING_LENGTH = 2_000
 MAX_LIST_LENGTH = 200
+LEVEL, LEVEL_FOR_LISTS = 6, 4
+"""How hard gzip tries. On vector clocks, the usual level takes three times as long and saves a tenth."""
 
 
 def numbers(values: NDArray[Any]) -> dict[str, Any]:
@@ -50,11 +52,11 @@ def floats(values: NDArray[np.float64]) -> dict[str, Any]:
     return {"count": len(values), "float": True, "data": compress(planes)}
 
 
-def texts(distinct: Sequence[str], codes: NDArray[Any]) -> dict[str, Any]:
+def texts(distinct: Sequence[str], codes: NDArray[Any], level: int = LEVEL) -> dict[str, Any]:
     """Packs strings as codes into a table of the strings that occur."""
     used, codes = factorize(codes)
     listed = json.dumps([shorten(distinct[code]) for code in used.tolist()], ensure_ascii=True)
-    return {"texts": compress(listed.encode()), **numbers(codes.reshape(-1))}
+    return {"texts": compress(listed.encode(), level), **numbers(codes.reshape(-1))}
 
 
 def _planes(values: Int64) -> tuple[int, bytes]:
@@ -62,9 +64,9 @@ def _planes(values: Int64) -> tuple[int, bytes]:
     return width, np.ascontiguousarray(values).view(np.uint8).reshape(-1, 8)[:, :width].T.tobytes()
 
 
-def compress(data: bytes) -> str:
+def compress(data: bytes, level: int = LEVEL) -> str:
     """Compresses with gzip and encodes as base64."""
-    return base64.b64encode(gzip.compress(data, 6, mtime=0)).decode()
+    return base64.b64encode(gzip.compress(data, level, mtime=0)).decode()
 
 
 def size(value: Any) -> int:
