@@ -25,7 +25,8 @@ from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.facts import expand_ranges
 from tracekit.checks.rules.gaps import with_coverage_renamed
 from tracekit.checks.rules.sections import Sections, SectionsDiffer, name_in_section, sections_of
-from tracekit.execution import Execution, Options, transient
+from tracekit.execution import Execution, Options
+from tracekit.history.empty_columns import is_empty
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -83,9 +84,10 @@ class Batch:
         return Batch(self.numbers[chosen], self.trace.select(expand_ranges(begins, ends)[1]), sections, self._options)
 
 
-@transient
 class Batches:
     """All groups of a run, in batches. Get them with ``execution.derive(Batches)``.
+
+    They are not `transient`, because the checks of timing need them after the rules of Raft.
 
     groups: see `groups_of`. If there are none, there are no batches either.
     """
@@ -284,7 +286,7 @@ def _all_names(trace: Trace) -> Iterator[str]:
 
 def _in_sections(field: str, column: AnyColumn, section: Int64) -> AnyColumn:
     """A column in which no name or message id occurs in two sections. `section` has the section of each row."""
-    if field == "message" and isinstance(column, Column):
+    if field == "message" and isinstance(column, Column) and not is_empty(column):
         return Column(factorize(combine_codes(section, factorize(column.values)[1]))[1], column.valid)
     if field not in (*PROCESS_FIELDS, CONFIGURATIONS):
         return _compact(column)
@@ -310,6 +312,6 @@ def _rename(column: Column, section: Int64, rename: Callable[[int, str], str]) -
     owner = np.where(old == column.code(""), 0, section[at])
     codes = np.full(len(column), -1, np.int32)
     pairs, codes[at] = factorize(owner * len(texts) + old)
-    used = (divmod(pair, len(texts)) for pair in pairs.tolist())
+    used = zip((pairs // len(texts)).tolist(), (pairs % len(texts)).tolist(), strict=True)
     renamed = [texts[code] and rename(number, texts[code]) for number, code in used]
     return Column(codes, column.valid, pa.array(renamed, pa.string()))
