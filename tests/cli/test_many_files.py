@@ -95,5 +95,11 @@ def test_a_users_own_code_runs_in_the_commands_process(folder: Path) -> None:
     assert analyze(folder, 2, "--model", "own.py:Model")[3] == 2  # for reading only
 
 
+def test_the_thread_of_the_progress_bar_does_not_keep_workers_from_starting(folder: Path) -> None:
+    for copy in range(10):  # A thread that has ended may be listed for a moment longer.
+        shutil.copy(folder / "runs/a-seed0x.edn", folder / f"runs/b-copy{copy}x.edn")
+    assert analyze(folder, 2, setup="sys.stderr.isatty = lambda: True")[3] == 4
+
+
 def test_no_worker_starts_if_memory_is_short(folder: Path) -> None:
     assert analyze(folder, 2, "--max-memory", "700MB")[3] == 0

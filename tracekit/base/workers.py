@@ -76,6 +76,7 @@ class Workers(Generic[R]):
         self._delivered: dict[int, bytes] = {}
         self._unassigned = 0
         self._wasted = 0
+        self._last_task_s = 0.0
 
     def __enter__(self) -> Self:
         return self
@@ -89,6 +90,7 @@ class Workers(Generic[R]):
         compute_here: runs the task in this process, where it may show its progress.
         on_wait: called before waiting for a worker.
         """
+        self._start_if_it_pays(number)  # By now the previous task's progress bar is gone, and so is its thread.
         if self._running and number not in self._delivered:
             on_wait()
         self._wait_for(number)
@@ -102,7 +104,7 @@ class Workers(Generic[R]):
                 self.stop()
         started = time.perf_counter()
         result = compute_here()
-        self._start_if_it_pays(number + 1, time.perf_counter() - started)
+        self._last_task_s = time.perf_counter() - started
         return result
 
     def stop(self) -> None:
@@ -111,11 +113,11 @@ class Workers(Generic[R]):
         while self._running:
             self._running.pop().kill()
 
-    def _start_if_it_pays(self, done: int, last_task_s: float) -> None:
+    def _start_if_it_pays(self, done: int) -> None:
         remaining = self._total - done
         workers = min(self._allowed, remaining)
-        task_s = last_task_s - MAX_WARM_UP_S if done == 1 else last_task_s
-        if workers < 2 or task_s * remaining < MIN_WORK_S or not _is_only_thread():
+        task_s = self._last_task_s - MAX_WARM_UP_S if done == 1 else self._last_task_s
+        if not done or workers < 2 or task_s * remaining < MIN_WORK_S or not _is_only_thread():
             return
         self._allowed = 0
         self._unassigned = done
