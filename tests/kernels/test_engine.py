@@ -66,7 +66,7 @@ def test_kernels_are_compiled_where_that_pays() -> None:
 
 @pytest.mark.parametrize("in_one_run", [True, False])
 def test_many_smaller_tasks_add_up_but_tiny_ones_do_not(in_one_run, monkeypatch) -> None:
-    ticks = itertools.count(step=engine.COMPILE_AFTER_MS / 10_000)
+    ticks = itertools.count(step=engine.COMPILE_AFTER_MS / 9_500)
     monkeypatch.setattr(engine, "time", SimpleNamespace(perf_counter=lambda: next(ticks)))
     assert not any(runs_compiled(engine.LOAD_FROM - 1) for _ in range(100))
     compiled = []

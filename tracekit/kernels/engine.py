@@ -21,9 +21,9 @@ from tracekit.kernels.compiled.widening import interpret
 
 COMPILE_FROM = 50_000
 """The work (events, or search steps) from which it pays to compile a kernel, or to start LLVM to load one."""
-LOAD_FROM = 500
+LOAD_FROM = 50
 """The work from which it pays to load a compiled kernel, if LLVM is not needed or has started."""
-COMPILE_AFTER_MS = 500
+COMPILE_AFTER_MS = 250
 """A kernel is compiled once interpreting it has taken about as long as compiling it would."""
 
 LLVM_BYTES = 64 << 20
@@ -37,7 +37,7 @@ _loaded: dict[tuple[FunctionType, object], Callable[..., Any]] = {}
 """The compiled kernels, by plain function and argument types. One that cannot be compiled stands for itself."""
 _cache_misses: set[tuple[FunctionType, object]] = set()
 """Small jobs do not look these up again."""
-_interpreted_ms: dict[FunctionType, int] = {}
+_interpreted_ms: dict[FunctionType, float] = {}
 """How long each kernel has been interpreted for jobs of at least `LOAD_FROM`, including earlier runs."""
 _loading = threading.Lock()
 
@@ -77,7 +77,7 @@ class Kernels:
             return chosen(*arguments)
         started = time.perf_counter()
         result = interpret(function, *arguments)
-        _add_interpreted(function, round(1000 * (time.perf_counter() - started)))
+        _add_interpreted(function, 1000 * (time.perf_counter() - started))
         return result
 
     def _choose(self, function: FunctionType, arguments: tuple[Any, ...]) -> Callable[..., Any]:
@@ -104,7 +104,7 @@ class Kernels:
         return compiled
 
 
-def _time_interpreted(function: FunctionType) -> int:
+def _time_interpreted(function: FunctionType) -> float:
     from tracekit.kernels.compiled import cache
 
     if function not in _interpreted_ms:
@@ -112,12 +112,13 @@ def _time_interpreted(function: FunctionType) -> int:
     return _interpreted_ms[function]
 
 
-def _add_interpreted(function: FunctionType, milliseconds: int) -> None:
+def _add_interpreted(function: FunctionType, milliseconds: float) -> None:
     from tracekit.kernels.compiled import cache
 
-    if milliseconds and (before := _time_interpreted(function)) < COMPILE_AFTER_MS:
-        _interpreted_ms[function] = before + milliseconds
-        cache.add_to_tally(_tally_name(function), min(milliseconds, COMPILE_AFTER_MS))
+    before = _time_interpreted(function)
+    after = _interpreted_ms[function] = min(before + milliseconds, COMPILE_AFTER_MS)
+    if int(after) > int(before):
+        cache.add_to_tally(_tally_name(function), int(after) - int(before))
 
 
 def _tally_name(function: FunctionType) -> str:

@@ -37,8 +37,8 @@ def judge(subhistories: Subhistories, budget: Budget) -> Findings:
 
     def take(name: str, method: str, chosen: Bool, decide: Callable[[Subhistories], Findings]) -> None:
         nonlocal findings, left
-        judged = decide(of_keys(subhistories, chosen & left))
         kept = chosen & left
+        judged = decide(of_keys(subhistories, kept)) if kept.any() else Findings()
         kept[list(judged.declined)] = False
         left = left & ~kept
         findings |= replace(judged, methods={name: (method, int(kept.sum()))})

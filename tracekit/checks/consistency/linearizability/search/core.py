@@ -19,7 +19,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.checks.consistency.linearizability.search.refinement import decide_key
 from tracekit.checks.consistency.linearizability.search.sweep import EXACT, MEMORY, Stuck, Sweep
@@ -182,9 +182,7 @@ def _superfluous(subhistories: Subhistories, chosen: Bool) -> Bool:
     a = subhistories.actions
     gaps = int((~chosen).sum()) + 1
     places = np.flatnonzero(chosen)
-    rows = np.stack([a.equals, a.or_equals, a.differs, a.effect], axis=1)[places]
-    _, kind = np.unique(rows, axis=0, return_inverse=True)
-    kind = kind.reshape(-1)
+    kind = combine_codes(*(column[places] for column in (a.equals, a.or_equals, a.differs, a.effect)))
     order = order_by(kind)
     first = np.searchsorted(kind[order], kind[order])
     too_many = np.zeros(len(subhistories.key), np.bool_)

@@ -144,7 +144,7 @@ class Sweep:
         self._too_wide = 8 * math.prod(shape) > MEMORY
         self.configs = np.zeros((2, 0, shape[2]) if self._too_wide else shape, np.int64)
         self.memory = max(memory, self.configs.nbytes)
-        self.log = np.zeros((max(1_000_000, 50 * len(self.events)) if logged else 0, 3), np.int64)
+        self.log = np.empty((max(1_000_000, 50 * len(self.events)) if logged else 0, 3), np.int64)
         self._log_in_use = 0
         self.limit: Statement | None = None
         self.spent = len(self.events)
