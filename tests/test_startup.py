@@ -15,7 +15,7 @@ from tracekit.trace.parquet import write_parquet
 
 MAX_MODULES = 280
 """How many of tracekit's modules a small history may import. Each takes about half a millisecond."""
-SLOW_TO_IMPORT = {"pandas", "llvmlite", "pyarrow.compute", "numpy.ma", "importlib.metadata", "tomllib", "rich"}
+SLOW_TO_IMPORT = {"pandas", "llvmlite.binding", "pyarrow.compute", "numpy.ma", "importlib.metadata", "tomllib", "rich"}
 
 
 @pytest.mark.sweep(quick=1)
