@@ -68,7 +68,7 @@ def summarize(trials: list[Trial]) -> str:
     """Says how many histories each program decided, and how long tracekit took."""
     ours = [trial for trial in trials if trial.ours in DECIDED]
     theirs = [trial for trial in trials if trial.theirs is not None]
-    different = [trial.seed for trial in theirs if trial.ours != trial.theirs]
+    different = [trial.seed for trial in theirs if trial.ours in DECIDED and trial.ours != trial.theirs]
     seconds = [trial.our_seconds for trial in trials]
     return "\n".join([
         f"Of {len(trials)} histories, tracekit decided {len(ours)} and Porcupine {len(theirs)}.",
