@@ -23,6 +23,7 @@ from tracekit.kernels.compiled.signatures import signature
 from tracekit.kernels.compiled.symbols import ENTRY, undefined_symbols
 
 MUCH = engine.COMPILE_FROM
+LITTLE = MUCH // engine.LOAD_SPEEDUP
 VALUES, ALL = np.array([5, -7, 2**62, 1]), np.zeros(0, np.bool_)
 
 
@@ -68,18 +69,26 @@ def test_kernels_are_compiled_where_that_pays() -> None:
 def test_many_smaller_tasks_add_up_but_tiny_ones_do_not(in_one_run, monkeypatch) -> None:
     ticks = itertools.count(step=engine.COMPILE_AFTER_MS / 9_500)
     monkeypatch.setattr(engine, "time", SimpleNamespace(perf_counter=lambda: next(ticks)))
-    assert not any(runs_compiled(engine.LOAD_FROM - 1) for _ in range(100))
+    assert not any(runs_compiled(LITTLE - 1) for _ in range(100))
     compiled = []
     for _ in range(11):
-        compiled.append(runs_compiled(engine.LOAD_FROM))
+        compiled.append(runs_compiled(LITTLE))
         if not in_one_run:
             engine._interpreted_ms.clear()
     assert compiled[-1] and not any(compiled[:-1])
 
 
+def test_one_threshold_forces_either_way_whatever_the_cache_holds(monkeypatch):
+    """Tests of both ways to run a kernel rely on this."""
+    monkeypatch.setattr(engine, "COMPILE_FROM", 0)
+    assert runs_compiled(0)
+    monkeypatch.setattr(engine, "COMPILE_FROM", 1 << 60)
+    assert not runs_compiled(MUCH)
+
+
 @with_llvm
 def test_after_the_first_kernel_little_work_is_compiled_too_but_never_waits() -> None:
-    little, out = engine.kernels("order", engine.LOAD_FROM), np.empty(4, np.int64)
+    little, out = engine.kernels("order", LITTLE), np.empty(4, np.int64)
     assert runs_compiled(MUCH)
     little.dense(VALUES, ALL, 1, out)
     assert len(engine._loaded) == 1
@@ -108,7 +117,7 @@ def test_a_later_run_does_not_start_llvm_and_so_loads_for_little_work():
     script = LATER.replace("tracekit.kernels.compiled.translator", "llvmlite.binding")
     runs = [subprocess.check_output([sys.executable, "-c", script], text=True).strip() for _ in range(2)]
     assert runs == ["0 1 3 True", "0 1 3 False"]
-    works = (engine.LOAD_FROM, MUCH, engine.LOAD_FROM, engine.LOAD_FROM - 1)
+    works = (LITTLE, MUCH, LITTLE, LITTLE - 1)
     assert [runs_compiled(work) for work in works] == [False, True, True, False]
 
 

@@ -21,8 +21,8 @@ from tracekit.kernels.compiled.widening import interpret
 
 COMPILE_FROM = 50_000
 """The work (events, or search steps) from which it pays to compile a kernel, or to start LLVM to load one."""
-LOAD_FROM = 50
-"""The work from which it pays to load a compiled kernel, if LLVM is not needed or has started."""
+LOAD_SPEEDUP = 1000
+"""Loading a compiled kernel is this many times faster, if LLVM is not needed or has started."""
 COMPILE_AFTER_MS = 250
 """A kernel is compiled once interpreting it has taken about as long as compiling it would."""
 
@@ -38,7 +38,7 @@ _loaded: dict[tuple[FunctionType, object], Callable[..., Any]] = {}
 _cache_misses: set[tuple[FunctionType, object]] = set()
 """Small jobs do not look these up again."""
 _interpreted_ms: dict[FunctionType, float] = {}
-"""How long each kernel has been interpreted for jobs of at least `LOAD_FROM`, including earlier runs."""
+"""How long each kernel has been interpreted for jobs that are worth loading it for, including earlier runs."""
 _loading = threading.Lock()
 
 
@@ -68,7 +68,8 @@ class Kernels:
         member = getattr(self._file, name)
         if not isinstance(member, FunctionType):
             return member
-        return partial(self._call if self._work >= LOAD_FROM else interpret, member)
+        is_worth_loading = self._work * LOAD_SPEEDUP >= COMPILE_FROM
+        return partial(self._call if is_worth_loading else interpret, member)
 
     def _call(self, function: FunctionType, *arguments: Any) -> Any:
         with _loading:

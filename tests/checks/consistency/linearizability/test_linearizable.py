@@ -21,6 +21,7 @@ from tracekit.checks.consistency.linearizability.search.timeline import open_at_
 from tracekit.checks.consistency.subhistories import without_unobserved
 from tracekit.execution import Budget, Options
 from tracekit.inputs.reading import read_trace
+from tracekit.kernels import engine
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.trace import Trace
 
@@ -110,7 +111,10 @@ def test_an_absent_key_reads_as_null_or_as_empty(ops: list[Op]) -> None:
 @given(histories(("read", "write", "cas", "append"), values=("a", "ab", "b"), most=7))
 def test_the_compiled_search_says_the_same(ops: list[Op]) -> None:
     subhistories = without_unobserved(cells_of_ops(ops, "kv"))
-    interpreted, compiled = (exhaustive.decide(subhistories, Budget(60), scale=scale) for scale in (1, 10**9))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(engine, "COMPILE_FROM", 1 << 60)
+        interpreted = exhaustive.decide(subhistories, Budget(60))
+    compiled = exhaustive.decide(subhistories, Budget(60), scale=10**9)
     assert interpreted.methods == compiled.methods and interpreted.facts == compiled.facts
     assert {key: order.tolist() for key, order in interpreted.orders.items()} == {
         key: order.tolist() for key, order in compiled.orders.items()
