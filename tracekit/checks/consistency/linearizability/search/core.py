@@ -106,8 +106,8 @@ def core_of(
 def _states_at(subhistories: Subhistories, cuts: Sequence[int], budget: Budget, scale: int) -> dict[int, list[int]]:
     """The states of one key that are possible before some events, whatever its open operations do.
 
-    Where it is too much work to find exactly those, a register is given all its values, which only makes a
-    core harder to find.
+    Where it is too much work to find exactly those, a register is given all its values, which only makes a core harder
+    to find.
 
     cuts: ascending indices into its `timeline`. Those that are out of reach or have too many states are left out.
     """
@@ -117,11 +117,15 @@ def _states_at(subhistories: Subhistories, cuts: Sequence[int], budget: Budget, 
     sweep.restore(sweep.beginning([initial]))
     states: dict[int, list[int]] = {}
     for cut in cuts:
-        steps = STATES_STEPS + STATES_STEPS_PER_EVENT * (cut - sweep.event) if all_states else UNLIMITED
+        steps = UNLIMITED
+        if all_states:
+            steps = STATES_STEPS + STATES_STEPS_PER_EVENT * (cut - sweep.event)
         if sweep.advance_to(cut, EXACT, budget, scale, steps) != HOLDS:
-            return dict.fromkeys(cuts, all_states) | states if all_states else states
+            break
         if all_states or len(sweep.states()) <= MAX_STATES:
             states[cut] = sweep.states()
+    if all_states:
+        return {cut: states.get(cut, all_states) for cut in cuts}
     return states
 
 
