@@ -9,7 +9,6 @@ import importlib
 import pkgutil
 import re
 from collections.abc import Iterable, Mapping, Set
-from fnmatch import fnmatchcase
 from functools import cache, partial
 from pathlib import Path
 from types import ModuleType
@@ -23,6 +22,7 @@ from tracekit.exports.export import Export
 from tracekit.formats.format import Format
 from tracekit.formats.signatures import SIGNATURES
 from tracekit.history.models.choice import MODELS, models
+from tracekit.trace.run import names_check
 
 __all__ = [
     "Check", "Export", "Format", "check", "check_names", "checks", "checks_about", "exports", "find_check", "formats",
@@ -105,7 +105,7 @@ def select_checks(pattern: str, monitors: Iterable[str] = ()) -> list[str]:
     TracekitError: TK301 if nothing matches, with the nearest names.
     """
     names = [*check_names(), *monitors]
-    found = [n for n in names if fnmatchcase(n, pattern) or n.partition(".")[0] == pattern]
+    found = [n for n in names if names_check(pattern, n)]
     if not found:
         near = nearest(pattern, names)
         raise TracekitError(

@@ -21,10 +21,16 @@ EXCERPT = "tracekit.excerpt"
 DEFAULTS = "defaults"
 """The claim that keeps the default checks. A protocol's other rules then count as far as the run has the evidence."""
 
+NAMED_ONLY = frozenset({"broadcast.causal-order", "channel.causal-order"})
+"""The checks that are newer than their families. A glob such as ``channel.*`` keeps its meaning, and leaves them out."""
+
 
 def names_check(claim: str, check: str) -> bool:
     """Whether a claim is a check's name, a glob that matches it, or its family."""
-    return fnmatchcase(check, claim) or check.partition(".")[0] == claim
+    family, _, rule = check.partition(".")
+    if check in NAMED_ONLY and not claim.endswith(f".{rule}"):
+        return False
+    return fnmatchcase(check, claim) or family == claim
 
 
 @rejects_old_order(byzantine=type(None), claims=str, undecidable=Mapping)
