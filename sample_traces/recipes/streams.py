@@ -21,6 +21,8 @@ def broadcasts() -> Iterator[Sample]:
         ("delivered-again", "broadcast.integrity", "b delivers m1 twice.", [*sent, row("b", "deliver", "m1", 3)]),
         ("delivered-in-another-order", "broadcast.total-order", "c delivers m2 before m1, but b delivers m1 first.",
          [*both, row("c", "deliver", "m1", 6)]),
+        ("delivered-before-its-cause", "broadcast.causal-order", "c delivers b's reply m2 before the question m1.",
+         [*both, row("c", "deliver", "m1", 6)]),
     ):  # fmt: skip
         yield Sample(f"broadcast-{anomaly}", about, check, anomaly, partial(trace, rows, claims=(check,)))
 

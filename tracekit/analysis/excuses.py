@@ -2,6 +2,7 @@
 
 A run lists the checks that its kind of log may lack evidence for (`Run.undecidable`). That excuses only the lack of
 evidence. If the evidence may be in the log, and the analysis did not get to it, the check still prevents a pass.
+A reason with the fact ``optional`` is about something that any log may lack, such as message ids.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from tracekit.analysis.weighing import reads
 from tracekit.base.statements import Statement, Why, code_of, facts_of
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
+from tracekit.trace.run import Run
 
 LACK_OF_EVIDENCE = frozenset({
     Why.FIELD_MISSING, Why.EVENTS_MISSING, Why.ORDER_UNKNOWN, Why.CLOCKS_DIFFER, Why.UNDECLARED, Why.NOT_SETTLED,
@@ -19,10 +21,16 @@ LACK_OF_EVIDENCE = frozenset({
 
 
 def is_excused(name: str, result: CheckResult, execution: Execution) -> bool:
-    """Whether a check is UNKNOWN only because its evidence is missing, as the run says that it may be."""
-    if result.verdict is not Verdict.UNKNOWN or not execution.trace.run.may_not_decide(name):
+    """Whether a check is UNKNOWN only because its evidence is missing, as it may be."""
+    if result.verdict is not Verdict.UNKNOWN or not may_lack_evidence(name, result, execution.trace.run):
         return False
     return all(map(is_excusable, result.reasons)) and not reads(name, _mistyped_columns(execution))
+
+
+def may_lack_evidence(name: str, result: CheckResult, run: Run) -> bool:
+    """Whether the run says so, or the check lacks something that any log may leave out unless it claims the check."""
+    is_optional = any(facts_of(reason).get("optional") for reason in result.reasons)
+    return run.may_not_decide(name) or (is_optional and not run.is_claimed(name))
 
 
 def _mistyped_columns(execution: Execution) -> list[str]:

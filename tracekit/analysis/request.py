@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 from functools import cached_property
 
-from tracekit.analysis.excuses import is_excused
+from tracekit.analysis.excuses import is_excused, may_lack_evidence
 from tracekit.base import shell
 from tracekit.base.immutable import amend, immutable
 from tracekit.base.statements import Statement, Why
@@ -65,12 +65,17 @@ class Request:
     def applicable(self, execution: Execution) -> dict[str, Check]:
         """The checks whose events occur in the run, by name."""
         known = checks_about(execution.topics)
-        candidates = {name: c for name, c in known.items() if c.asked is None or c.asked(execution.options)}
+        candidates = {name: c for name, c in known.items() if self._may_run(c, execution)}
         applicable = {name: c for name, c in candidates.items() if c.applies(execution)} | dict(self.monitors)
         for asked in (*self.patterns.values(), self.expected or frozenset()):
             if asked.isdisjoint(applicable):
                 applicable |= on_request(asked, execution, lambda name: checks()[name])
         return applicable
+
+    def _may_run(self, candidate: Check, execution: Execution) -> bool:
+        if candidate.on_request:
+            return self.everything or self.requires(candidate, execution)
+        return candidate.asked is None or candidate.asked(execution.options)
 
     def choose(self, applicable: Mapping[str, Check], execution: Execution) -> tuple[dict[str, Check], set[str]]:
         """The checks to run, and the names of those that decide."""
@@ -138,7 +143,7 @@ def _withdraw_excuses(request: Request, results: Sequence[CheckResult], executio
     """Lets an excused check decide after all, if weighing has given it a reason that is not excused."""
     run = execution.trace.run
     unknown = [result for result in results if result.verdict is Verdict.UNKNOWN and not result.required]
-    names = {r.check for r in unknown if run.may_not_decide(r.check) and not is_excused(r.check, r, execution)}
+    names = {r.check for r in unknown if may_lack_evidence(r.check, r, run) and not is_excused(r.check, r, execution)}
     if not names:
         return results
     names &= request.choose(request.applicable(execution), execution)[1]

@@ -30,7 +30,7 @@ HISTORY_FAMILIES = ("consistency", "session", "isolation", "theory", "watch")
 MESSAGE_FAMILIES = ("clock", "channel", "timing", "broadcast", "snapshot")
 FAMILIES_READING = {
     **dict.fromkeys(("f", "key", "value", "op", "txn", "history", "replica"), HISTORY_FAMILIES),
-    **dict.fromkeys(("message", "peer", "lamport", "vclock"), MESSAGE_FAMILIES),
+    **dict.fromkeys(("message", "peer", "lamport", "vclock", "carried"), MESSAGE_FAMILIES),
     **dict.fromkeys(("time_ns", "true_time_ns"), (*HISTORY_FAMILIES, "clock", "timing", "lock", "request")),
     "commit": ("atomic-commit",),
     "hlc": ("clock",),

@@ -8,8 +8,10 @@ MESSAGES, CALLS = ("send", "receive"), ("invoke", "ok", "fail", "info")
 IMPORTED_FOR = {
     "atomic_commit": ("commit",),
     "broadcast": ("broadcast",),
+    "broadcast_causal": ("broadcast",),
     "cap": ("name",),
     "channel": MESSAGES,
+    "channel_causal": MESSAGES,
     "clock.hybrid": ("hlc",),
     "clock": ("hlc", "lamport", "vclock"),
     "clock_physical": (*MESSAGES, "vclock"),

@@ -56,10 +56,14 @@ class Broadcasts(Timeline):
         """The events that deliver a message."""
         return self._events("broadcast.deliver")
 
+    @cached_property
+    def incarnation(self) -> Int64:
+        """Shape (n,): see `MessageEvents`."""
+        return np.cumsum(self.first | self.kind(Kind.CRASH, Kind.RESTART))
+
     def _events(self, name: str) -> MessageEvents:
         at = np.flatnonzero(self.named(name))
-        incarnation: Int64 = np.cumsum(self.first | self.kind(Kind.CRASH, Kind.RESTART))
-        return MessageEvents(at, incarnation[at], self.values("broadcast.message")[at])
+        return MessageEvents(at, self.incarnation[at], self.values("broadcast.message")[at])
 
     def message(self, at: int) -> str:
         """The message of an event, for use in a sentence."""

@@ -256,7 +256,8 @@ def _without_ids(c: Channels) -> Finding:
             receiver=lambda row, send: c.process(row),
         )]  # fmt: skip
     communication = int(c.trace.is_kind(Kind.SEND, Kind.RECEIVE).sum())
-    reason = Statement(Why.FIELD_MISSING, f"{communication:,} sends and receives carry no message id (column message)")
+    sentence = f"{communication:,} sends and receives carry no message id (column message)"
+    reason = Statement(Why.FIELD_MISSING, sentence, optional=True)
     return together(c, "message", *rules, examined=0, reasons=(reason,))
 
 

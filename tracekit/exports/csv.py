@@ -22,6 +22,7 @@ from tracekit.trace.parquet import to_table
 from tracekit.trace.run import EXCERPT
 from tracekit.trace.schema import Type
 from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, SkipKind, Trace, metadata_of
+from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields
 
 LISTS = pa.list_(pa.string())
@@ -86,7 +87,7 @@ def _doubts(trace: Trace) -> str:
 
 
 def _nested(name: str, column: AnyColumn, trace: Trace) -> Texts | None:
-    if name == "vclock" and isinstance(column, ListColumn):
+    if name in VECTORS and isinstance(column, ListColumn):
         return clock_texts(column, trace)
     field = domain_fields().get(name)
     if isinstance(column, ListColumn) and isinstance(column.items, Column) and field and field.type is Type.TEXTS:

@@ -31,7 +31,7 @@ DURATIONS = ("budget", "settle", "skew")
 KEYS = (*LISTS, *FLAGS, *DURATIONS, "assume", "causality", "expect", "model", "repeats")
 CHOICES = {"causality": ("sessions", "messages", "both"), "repeats": ("keep", "drop")}
 ASSUMPTIONS = ("bounds", "byzantine", "channels", "clocks", "f", "initial", "n", "quiescent")
-CHANNELS = ("duplicates", "fifo", "reliable")
+CHANNELS = ("causal", "duplicates", "fifo", "reliable")
 BOUNDS = ("delay_ns", "drift_ppm", "gst_ns", "lease_ns", "settle_ns", "skew_ns", "staleness_ns", "staleness_versions")
 
 

@@ -26,6 +26,7 @@ from tracekit.inputs.readers import (
 from tracekit.inputs.recognition import INFER, NATIVE, format_named
 from tracekit.inputs.samples import find_sample
 from tracekit.inputs.tables import as_file, as_json_lines, is_trace, without_false_order
+from tracekit.inputs.thread_order import in_vector_order
 from tracekit.inputs.wrappers import is_wrapped
 from tracekit.registry import format_of_folder
 from tracekit.trace.parquet import MAGIC, Progress, read_parquet, read_table
@@ -80,7 +81,8 @@ def read_traces(
         if owner := format_of_folder(file):
             return owner.read(file)
         return read_traces(_only_recording(file), format, progress)
-    return [with_origin(without_false_order(trace, file), file) for trace in _read_file(file, format, progress)]
+    traces = (with_origin(without_false_order(trace, file), file) for trace in _read_file(file, format, progress))
+    return list(map(in_vector_order, traces))
 
 
 def existing(path: str | os.PathLike[str]) -> Path:

@@ -24,6 +24,7 @@ from tracekit.inputs.reading import read_traces
 from tracekit.inputs.recognition import INFER, NATIVE
 from tracekit.inputs.runs import Inputs, read_run, read_runs
 from tracekit.inputs.settings import Settings
+from tracekit.inputs.thread_order import in_vector_order
 from tracekit.trace.arrow_types import as_column, schema_spelling
 from tracekit.trace.assemble import validate_columns
 from tracekit.trace.parquet import account_of_rows, from_table
@@ -60,7 +61,7 @@ def _logs_of(source: Source, settings: Settings) -> list[str | Trace]:
     if isinstance(source, str | os.PathLike):
         return [os.fspath(source)]
     if hasattr(source, "__arrow_c_stream__"):
-        return [without_repetitions(_read_table(source, settings.from_))]
+        return [in_vector_order(without_repetitions(_read_table(source, settings.from_)))]
     if not isinstance(source, Iterable) or isinstance(source, Mapping | bytes):
         raise not_a_run(source)
     members: list[Any] = list(source)

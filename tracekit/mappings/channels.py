@@ -68,15 +68,13 @@ def _one_event_per_channel(events: Events) -> Events:
 
 
 def _one_send_per_receiver(events: Events, processes: Sequence[str]) -> Events:
-    """Splits each send to everyone. Only the first part keeps the clocks, which ticked once."""
+    """Splits each send to everyone into a multicast, whose sends share one timestamp."""
     parts = [processes if peer == EVERYONE else [peer] for peer in [*events.columns["peer"].labels, None]]
     places, codes = events.spread("peer", list(map(len, parts)))
     peer = Values.of(codes, [name for some in parts for name in some])
     is_own = numbers_of(pc.equal(peer.texts(), events.columns["process"].take(places).texts()).fill_null(False))
     kept = np.flatnonzero(~(is_own & events.columns["peer"].among((EVERYONE,))[places]))
     columns = {name: values.take(places[kept]) for name, values in events.columns.items()} | {"peer": peer.take(kept)}
-    first = np.diff(places[kept], prepend=-1) > 0
-    columns |= {name: columns[name].only(first) for name in columns.keys() & {"lamport", "vclock"}}
     return replace(events, rows=events.rows[places[kept]], columns=columns)
 
 

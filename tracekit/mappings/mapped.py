@@ -53,6 +53,7 @@ from tracekit.trace.join import index_from_line_order
 from tracekit.trace.nil import spell_out_nil
 from tracekit.trace.schema import FIELD, KINDS, Type
 from tracekit.trace.trace import SkipKind, Trace, skip_kind
+from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields
 
 TIMES = ("time_ns", "true_time_ns")
@@ -387,7 +388,7 @@ class _Reader:
             return values
         if wanted is Type.INT and values.is_text and (numbers := integers(values.distinct)) is not None:
             return Values(values.codes, numbers)
-        convert = {"vclock": parse_clock, LISTED: channel_contents}.get(target, _CONVERT[wanted])
+        convert = {**dict.fromkeys(VECTORS, parse_clock), LISTED: channel_contents}.get(target, _CONVERT[wanted])
         return self.transform(source, values, convert, f"not of type {wanted}")
 
     def convert_times(self, source: Source, values: Values) -> Values:
@@ -515,13 +516,13 @@ def _trace(path: Path, guesses: Guesses, reader: _Reader, events: Events) -> Tra
         inferred += ("messages that fit no template of the mapping matter only if they look like events (assumed)",)
     appends = "f" in events.columns and "append" in events.columns["f"].labels
     for target, values in events.columns.items():
-        if target != "vclock":
+        if target not in VECTORS:
             columns[target] = _column(target, values, typed=reader.table.typed, appends=appends)
     if "op" in events.columns and guesses.excerpt.is_piece:
         columns |= _op_names(events.columns["op"], typed=reader.table.typed)
-    if "vclock" in events.columns:
-        processes, columns["vclock"], conventions = _clocks(events.columns, processes, reader, rows)
-        inferred += conventions
+    for target in (name for name in VECTORS if name in events.columns):
+        processes, columns[target], conventions = _clocks(target, events.columns, processes, reader, rows)
+        inferred += conventions if target == "vclock" else ()
     if "index" not in columns and (mapping.one_recorder or not {"time_ns", "true_time_ns"} & set(columns)):
         columns["index"] = Column(np.arange(len(rows)))
         inferred += (index_from_line_order("the mapping sets one_recorder" if mapping.one_recorder else ""),)
@@ -626,17 +627,17 @@ def _expand(values: Values, distinct: pa.Array | list[Any], kind: pa.DataType) -
 
 
 def _clocks(
-    columns: Mapping[str, Values], declared: Sequence[str], reader: _Reader, rows: NDArray[np.int64]
+    target: str, columns: Mapping[str, Values], declared: Sequence[str], reader: _Reader, rows: NDArray[np.int64]
 ) -> tuple[tuple[str, ...], AnyColumn, tuple[str, ...]]:
     """Returns the processes in component order, the clocks, and what was inferred. Clocks may be lists or objects."""
-    hosts, recorded = columns["process"], columns["vclock"]
+    hosts, recorded = columns["process"], columns[target]
     values = [None if code < 0 else recorded.items[code] for code in recorded.codes.tolist()]
     if not any(isinstance(value, dict) for value in values):
         return tuple(declared), from_values(values, pa.list_(pa.int64())), ()
     for row, value in enumerate(values):
         if isinstance(value, list):
             line = int(reader.table.lines[rows[row]])
-            reader.rejects.add(line, "this clock is a list, but the others are objects", str(value), "vclock")
+            reader.rejects.add(line, "this clock is a list, but the others are objects", str(value), target)
     clocks = [value if isinstance(value, dict) else {} for value in values]
     names = list(dict.fromkeys(name for clock in clocks for name in clock))
     code = {name: k for k, name in enumerate(names)}

@@ -100,6 +100,11 @@ class HappensBefore:
         if trace.components and trace.lists("vclock") is not None and not messages.identified:
             recovered = recover(trace, program)
             return cls(trace, program, messages, recovered.joins, recovered.starts, recovered.last_join, recovered)
+        return cls.of_messages(trace, program, messages)
+
+    @classmethod
+    def of_messages(cls, trace: Trace, program: ProgramOrder, messages: Messages) -> HappensBefore:
+        """Builds the order that the matched messages give, whatever vector clocks say. O(n)."""
         starts, receives, last_receive = program.last_of(trace.process, messages.send_of >= 0)
         return cls(trace, program, messages, receives, starts, last_receive)
 
@@ -197,8 +202,11 @@ class HappensBefore:
             if doubtful:
                 why = f"{count(doubtful, 'message event')} could not be matched, because earlier ones may be missing"
             return f"within processes only ({why})"
+        unknown = int(np.count_nonzero((self.trace.kind == Kind.RECEIVE) & (self.messages.send_of < 0)))
+        if self.messages.origin is Origin.STAMPED:
+            unmatched = f" ({count(unknown, 'receive')} without a unique send)" if unknown else ""
+            return f"the timestamps that messages carried{unmatched}"
         if self.messages.identified:
-            unknown = int(np.count_nonzero((self.trace.kind == Kind.RECEIVE) & (self.messages.send_of < 0)))
             return "message ids" + (f" ({unknown:,} receives have no recorded send)" if unknown else "")
         left_out = f"; {doubtful:,} left out, because earlier ones may be missing" if doubtful else ""
         return f"k-th send and k-th receive of each channel (declared FIFO and reliable{left_out})"
@@ -415,6 +423,8 @@ class HappensBefore:
             return Statement(Link.MESSAGE, f"message {self.messages.name(receive)}")
         if self.origin is Origin.MATCHED:
             return Statement(Link.MESSAGE, "message matched by its position on the channel")
+        if self.origin is Origin.STAMPED:
+            return Statement(Link.MESSAGE, "message matched by the timestamp that it carried")
         return CAUSAL
 
     @property

@@ -19,6 +19,7 @@ from tracekit.trace.trace import Trace
 
 NOBODY = -1
 """The code of a peer that is not recorded, and so may be any process."""
+CARRIED = ("carried.lamport", "carried.vclock")
 
 
 class Origin(IntEnum):
@@ -30,11 +31,13 @@ class Origin(IntEnum):
     """They are the k-th send and the k-th receive on a channel that is declared FIFO and reliable."""
     CAUSAL = 2
     """The edge is inferred from recorded vector clocks."""
+    STAMPED = 3
+    """The receive records the timestamp that its message carried, and only this send has it."""
 
 
 @immutable
 class Messages:
-    """The sends and receives of one trace, matched by message id or by position on declared channels.
+    """The sends and receives of one trace, matched by message id, by position or by carried timestamp.
 
     Attributes
     ----------
@@ -156,14 +159,18 @@ def match(trace: Trace, program: ProgramOrder) -> Messages:
     """Matches receives to sends by message id. O(n), or O(m log m) for m messages without ids.
 
     If no row has an id and channels are declared FIFO and reliable, it matches the k-th send with the k-th receive
-    between two processes.
+    between two processes. Failing that, it uses the timestamps that messages carried.
 
     A resent message is matched to its earliest send that fits the receiver, since that send came first whichever copy
     arrived. An id that several processes sent is ambiguous and matches nothing.
     """
     n = len(trace)
-    if "message" not in trace and trace.run.channels.get("fifo") and trace.run.channels.get("reliable"):
-        return _match_by_position(trace, program)
+    if "message" not in trace:
+        by_position = trace.run.channels.get("fifo") and trace.run.channels.get("reliable")
+        if not (by_position and "peer" in trace) and (by_timestamp := _match_by_timestamp(trace)):
+            return by_timestamp
+        if by_position:
+            return _match_by_position(trace, program)
     identity, count = _dense(trace.get("message"), n)
     send = np.full(count, -1, np.int64)
     state = np.zeros(count, np.int8)
@@ -231,6 +238,15 @@ def _prefer_addressed(
         earlier = (keys[at] == wanted) & ((best < 0) | (index[sends[first[at]]] < index[best]))
         best[earlier] = sends[first[at[earlier]]]
     send_of[receives[best >= 0]] = best[best >= 0]
+
+
+def _match_by_timestamp(trace: Trace) -> Messages | None:
+    if trace.columns.keys().isdisjoint(CARRIED):
+        return None
+    from tracekit.order.carried import find_sends
+
+    send_of, none = find_sends(trace), np.empty(0, np.int64)
+    return None if send_of is None else Messages(trace, send_of, np.full(len(trace), -1), none, none, Origin.STAMPED)
 
 
 def _match_by_position(trace: Trace, program: ProgramOrder) -> Messages:

@@ -17,6 +17,7 @@ from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
 from tracekit.trace.steps import parse_steps
 from tracekit.trace.trace import SetAside, SetAsides, Trace, process_order
+from tracekit.trace.vectors import VECTORS
 
 SLICE = 1 << 16
 MAX_COLUMNS = 100_000
@@ -308,25 +309,31 @@ def _drop_invalid_clocks(columns: Mapping[str, AnyColumn], components: int, log:
         bad = lamport.present & (lamport.values < 0)
         if log.fields(bad, "a Lamport timestamp is negative or at least 2^63", lamport, "lamport").any():
             changed["lamport"] = Column(lamport.values, lamport.present & ~bad)
-    vclock = columns.get("vclock")
-    if isinstance(vclock, ListColumn) and isinstance(vclock.items, Column):
-        offsets, values, long = vclock.offsets, vclock.items.values, np.empty(len(vclock), np.bool_)
-        for start in range(0, len(long), SLICE):  # Small temporary arrays are much faster.
-            long[start : start + SLICE] = np.diff(offsets[start : start + SLICE + 1]) > components
-        log.fields(long, "a vector clock has more entries than there are processes", vclock, "vclock")
-        negative = np.zeros(len(vclock), np.bool_)
-        lowest = min(parallel_map(lambda part: int(values[part].min(initial=0)), slices(len(values))))
-        wrong = np.flatnonzero(values < 0) if lowest < 0 else np.empty(0, np.int64)
-        if vclock.items.valid is not None:
-            wrong = union(wrong, np.flatnonzero(~vclock.items.valid))
-        if len(wrong):
-            negative[np.searchsorted(vclock.offsets, wrong, side="right") - 1] = True
-            log.fields(
-                negative, "a vector clock has an entry that is negative, missing or at least 2^63", vclock, "vclock"
-            )
-        if (long | negative).any():
-            changed["vclock"] = ListColumn(vclock.offsets, vclock.items, vclock.present & ~(long | negative))
+    for name in VECTORS:
+        vectors = columns.get(name)
+        if isinstance(vectors, ListColumn) and (bad := _invalid_vectors(name, vectors, components, log)).any():
+            changed[name] = ListColumn(vectors.offsets, vectors.items, vectors.present & ~bad)
     return changed
+
+
+def _invalid_vectors(name: str, vectors: ListColumn, components: int, log: _SkipLog) -> Bool:
+    """Records the impossible vectors as skipped, and returns which they are."""
+    long, negative = np.zeros((2, len(vectors)), np.bool_)
+    if not isinstance(vectors.items, Column) or not _is_int(vectors.items):
+        return long
+    offsets, values = vectors.offsets, vectors.items.values
+    for start in range(0, len(long), SLICE):  # Small temporary arrays are much faster.
+        long[start : start + SLICE] = np.diff(offsets[start : start + SLICE + 1]) > components
+    log.fields(long, "a vector clock has more entries than there are processes", vectors, name)
+    lowest = min(parallel_map(lambda part: int(values[part].min(initial=0)), slices(len(values))))
+    wrong = np.flatnonzero(values < 0) if lowest < 0 else np.empty(0, np.int64)
+    if vectors.items.valid is not None:
+        wrong = union(wrong, np.flatnonzero(~vectors.items.valid))
+    if len(wrong):
+        negative[np.searchsorted(offsets, wrong, side="right") - 1] = True
+        log.fields(negative, "a vector clock has an entry that is negative, missing or at least 2^63", vectors, name)
+    is_invalid: Bool = long | negative
+    return is_invalid
 
 
 MAX_TIME_NS = 1 << 62

@@ -25,7 +25,7 @@ from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.subjects import joint_claims, joint_questions
 from tracekit.trace.trace import SetAsides, Trace, process_order
-from tracekit.trace.vectors import reorder
+from tracekit.trace.vectors import VECTORS, reorder
 
 
 def as_log(trace: Trace) -> Trace:
@@ -245,8 +245,8 @@ def _column(name: str, traces: Sequence[Trace], codes: Sequence[NDArray[np.int32
     parts: list[AnyColumn | None] = []
     for trace, code in zip(traces, codes, strict=True):
         column = trace.columns.get(name)
-        if name == "vclock" and isinstance(column, ListColumn):
-            column = reorder(column, code[: trace.components].astype(np.int64), trace.path or "vclock")
+        if name in VECTORS and isinstance(column, ListColumn):
+            column = reorder(column, code[: trace.components].astype(np.int64), trace.path or name)
         parts.append(column if column is not None and column.present.any() else None)
     return concatenate(parts, [len(trace) for trace in traces])
 

@@ -25,7 +25,7 @@ from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, REQUIRED, VERSION, Kind, Type
 from tracekit.trace.storage import RemotePath, as_path
 from tracekit.trace.trace import SetAside, SetAsides, Trace, metadata_of
-from tracekit.trace.vectors import NamedClocks
+from tracekit.trace.vectors import VECTORS, NamedClocks
 
 if TYPE_CHECKING:  # Arrow's Parquet module imports its clients for cloud storage, which text files should not pay for.
     import pyarrow.parquet as pq
@@ -192,8 +192,8 @@ def _assemble(
     inferred = _check_version(metadata, place)
     wanted, processes = _wanted(schema.names, columns, place), _processes(metadata, place)
     run = Run.from_json(metadata.get("tracekit.run", "{}"), place)
-    if "vclock" in wanted and _are_named_clocks("vclock", schema.field("vclock").type):
-        _check_clocks_by_name(schema.field("vclock").type, place)
+    for name in (name for name in wanted if _are_named_clocks(name, schema.field(name).type)):
+        _check_clocks_by_name(name, schema.field(name).type, place)
         processes = processes or _in_order_of_appearance(process_batches() if "process" in wanted else ())
     twice_named: list[SetAside] = []
     data = read(wanted, processes, twice_named)
@@ -408,7 +408,7 @@ def _read_columns(
 
 
 def _are_named_clocks(name: str, kind: pa.DataType) -> bool:
-    return name == "vclock" and (pa.types.is_map(kind) or pa.types.is_struct(kind))
+    return name in VECTORS and (pa.types.is_map(kind) or pa.types.is_struct(kind))
 
 
 def _in_order_of_appearance(batches: Iterable[pa.Array]) -> list[str]:
@@ -417,11 +417,11 @@ def _in_order_of_appearance(batches: Iterable[pa.Array]) -> list[str]:
     return [name for name in seen if name != "nemesis"]
 
 
-def _check_clocks_by_name(kind: pa.DataType, place: str) -> None:
+def _check_clocks_by_name(name: str, kind: pa.DataType, place: str) -> None:
     types = [kind.item_type] if pa.types.is_map(kind) else [kind.field(i).type for i in range(kind.num_fields)]
     if any(not (pa.types.is_integer(t) or pa.types.is_null(t)) for t in types):
         raise TracekitError(
-            "TK104", "column vclock has the wrong type", at=place, found=str(kind)[:200], want="numbers by process"
+            "TK104", f"column {name} has the wrong type", at=place, found=str(kind)[:200], want="numbers by process"
         )
 
 

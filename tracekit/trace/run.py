@@ -22,7 +22,7 @@ DEFAULTS = "defaults"
 """The claim that keeps the default checks. A protocol's other rules then count as far as the run has the evidence."""
 
 NAMED_ONLY = frozenset({"broadcast.causal-order", "channel.causal-order"})
-"""The checks that are newer than their families. A glob such as ``channel.*`` keeps its meaning, and leaves them out."""
+"""The checks that a glob such as ``channel.*`` leaves out, so that it requires what it did in earlier releases."""
 
 
 def names_check(claim: str, check: str) -> bool:
@@ -54,7 +54,7 @@ class Run:
     clocks: by process, the name of its clock domain or ``{"skew_ns": bound}``.
     coverage: by process, ``{"start": bool, "end": bool}``: whether its first and last events were recorded.
         ``"all": true`` adds that it left out no sort of event that other processes record.
-    channels: ``{"reliable": bool, "fifo": bool, "duplicates": bool}``, as far as declared.
+    channels: ``{"reliable": bool, "fifo": bool, "causal": bool, "duplicates": bool}``, as far as declared.
     bounds: ``{"delay_ns": int, "skew_ns": int, ...}``, as far as declared.
     quiescent: whether the run was left idle until nothing changed. None means undeclared.
     broken_assumptions: the protocol's assumptions that the recorder knows the run to break.

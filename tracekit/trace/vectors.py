@@ -17,6 +17,8 @@ from tracekit.trace.trace import SetAside
 
 MAX_ENTRIES = 1 << 28
 """The limit on the entries of all clocks together, which is two gigabytes."""
+VECTORS = ("vclock", "carried.vclock")
+"""The columns of vector clocks. Their components are the trace's processes."""
 
 
 @immutable
@@ -78,6 +80,16 @@ def reorder(clocks: ListColumn, component: Int64, at: str) -> ListColumn:
     lengths = np.diff(clocks.offsets)
     old = np.arange(clocks.offsets[-1]) - np.repeat(clocks.offsets[:-1], lengths)
     return Entries(lengths, component[old], clocks.items.values, clocks.present).lists(at)
+
+
+def as_matrix(clocks: ListColumn, rows: Int64, components: int) -> Int64:
+    """Shape (rows, components): the clocks of some rows, padded with zeros."""
+    assert isinstance(clocks.items, Column), "the schema's type was checked on read"
+    at = clocks.offsets[rows, None] + np.arange(components)
+    is_listed = at < clocks.offsets[rows + 1, None]
+    matrix = np.zeros(at.shape, np.int64)
+    matrix[is_listed] = clocks.items.values[at[is_listed]]
+    return matrix
 
 
 class NamedClocks:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from reference_impls.protocols.lamport_mutex.mutants import BUGS
 from reference_impls.protocols.lamport_mutex.node import LamportNode
 from reference_impls.runtime.plan import Design
 from reference_impls.workloads.bank import quota
-from reference_impls.workloads.sections import SectionsWorkload
+from reference_impls.workloads.counted import CountedWorkload
 
 DESIGN = Design(
     name="lamport-mutex",
@@ -22,7 +24,7 @@ DESIGN = Design(
         "lock.owner-release",
     ),
     node=LamportNode,
-    workload=SectionsWorkload,
+    workload=partial(CountedWorkload, event="lock.release"),
     bugs=BUGS,
     tolerates=("clock-drift", "slow", "pause", "clock-step"),
     f=lambda nodes: 0,

@@ -13,7 +13,7 @@ from tracekit.trace.assemble import describe
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.join import concatenate
 from tracekit.trace.trace import RUN_SEQ, Outline, Trace, process_order
-from tracekit.trace.vectors import reorder
+from tracekit.trace.vectors import VECTORS, reorder
 
 LOST = "tracekit.lost"
 """How far a row's `seq` is ahead of its position among the recorded events. A run without gaps has no such column."""
@@ -83,8 +83,9 @@ def _with_processes(trace: Trace, processes: tuple[str, ...], components: int) -
         return replace(trace, processes=processes, components=components)
     known = {name: code for code, name in enumerate(processes)}
     codes = np.array([known[name] for name in trace.processes], np.int32)
-    if (clocks := trace.lists("vclock")) is not None:
-        trace = with_columns(trace, vclock=reorder(clocks, codes[: trace.components].astype(np.int64), "vclock"))
+    for name in VECTORS:
+        if (clocks := trace.lists(name)) is not None:
+            trace = with_columns(trace, **{name: reorder(clocks, codes[: trace.components].astype(np.int64), name)})
     return replace(trace, processes=processes, components=components, process=codes[trace.process])
 
 

@@ -59,6 +59,7 @@ class HybridClocks(LogicalClocks):
         self.physical, self.logical, both = physical.values, logical.values, physical.present & logical.present
         self.clock, self.zero = self.physical, both & (self.physical == 0) & (self.logical == 0)
         self.timed = timed = Timed.known(execution, both, self.physical, self.zero)
+        self.still = timed.not_advancing(self.physical)
         self.cause = largest_causes(execution.happens_before, self.physical, self.logical, timed.present)
         send_of = self.messages.send_of
         self.bound = timed.next & ((send_of < 0) | timed.present[send_of]) & ~may_have_learned(execution)
@@ -79,6 +80,11 @@ class HybridClocks(LogicalClocks):
         """What was inferred about how l and c are computed."""
         return self._remarks
 
+    def has_same_stamp(self, rows: Int64, others: Int64) -> Bool:
+        """Whether each of some rows has the l and the c of its counterpart."""
+        is_same: Bool = super().has_same_stamp(rows, others) & (self.logical[rows] == self.logical[others])
+        return is_same
+
     def _compare(self, by_reading: Bool | None = None) -> NDArray[np.int8]:
         """Shape (n,): each event's `HybridError` under the paper's algorithm; see the attribute `by_reading`."""
         judged = np.zeros(len(self.trace), np.bool_) if by_reading is None else by_reading
@@ -90,8 +96,9 @@ class HybridClocks(LogicalClocks):
         An advance counts only if no unknown send and no gap could have caused it. A kept timestamp always counts.
         """
         later = self.bound & ~self.equal & (self._compare() != HybridError.NOT_LATER)
-        of = CLASS_OF[self.trace.kind]
-        return np.stack([np.bincount(of[which], minlength=len(CLASSES)) for which in (self.equal, later)], axis=1)
+        kept, of = self.equal.copy(), CLASS_OF[self.trace.kind]
+        kept[self.copies] = False
+        return np.stack([np.bincount(of[which], minlength=len(CLASSES)) for which in (kept, later)], axis=1)
 
     def _counts(self) -> tuple[bool, list[str]]:
         """Whether c is counted as in the paper, and a remark if it is not."""
@@ -107,6 +114,7 @@ class HybridClocks(LogicalClocks):
     def judge(self) -> Errors:
         """Compares each event with its largest cause. O(n)."""
         error, timed, must = self._compare(self.by_reading), self.timed, self.convention.must[self.trace.kind]
+        must[self.copies] = False
         code = np.zeros(len(self.trace), np.int64)
         code[(error == HybridError.WRONG_COUNT) & ((self.bound & self.counts) | (self.logical < 0))] = WRONG_COUNT
         code[(error == HybridError.AHEAD) & self.bound] = AHEAD

@@ -14,6 +14,7 @@ from tracekit.checks.channel import Channels
 from tracekit.checks.clock.convention import MIN_EVIDENCE, Convention
 from tracekit.checks.clock.logical import (
     NOT_AFTER_SEND,
+    STOOD_STILL,
     Account,
     CountingClocks,
     Errors,
@@ -21,14 +22,14 @@ from tracekit.checks.clock.logical import (
     link_to_falls,
     merge_systematic,
 )
-from tracekit.checks.clock.timed import Timed
+from tracekit.checks.clock.runs import judge_each_run
 from tracekit.checks.clock.unpaired import count_sends
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.rule import Finding, never, rule
 from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
 from tracekit.order.candidates import Candidates
-from tracekit.order.matching import NOBODY
+from tracekit.order.matching import NOBODY, Origin
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
@@ -43,7 +44,7 @@ class LamportClocks(CountingClocks):
         column = self.trace.get("lamport")
         assert column is not None, "asked only where they are recorded"
         self.clock, self.zero = column.values, column.present & (column.values == 0)
-        self.timed = Timed.known(execution, column.present, self.clock, self.zero)
+        self.link(column.present)
         self.convention = Convention.of(self.ticks(self.messages.send_of), self.whole)
 
     def judge(self) -> Errors:
@@ -54,11 +55,27 @@ class LamportClocks(CountingClocks):
         parallel_map(
             lambda rows: loops.lamport_errors(*columns, send_of, rows.start, rows.stop, codes), slices(len(codes))
         )
+        codes[self.copies] = 0
+        behind = self.carrying[self.clock[self.carrying] <= self.brought(self.carrying)]
+        codes[behind[isin(codes[behind], (0, STOOD_STILL))]] = NOT_AFTER_SEND
         bad = np.flatnonzero(codes)
         errors = link_to_falls(errors_of(bad, codes[bad].astype(np.int64)), timed.before[bad], send_of[bad])
         late, process = errors.code == NOT_AFTER_SEND, self.trace.process
-        short = self.clock[send_of[bad]] - self.clock[bad]
-        return merge_systematic(errors, (late, process[bad], short), (late, process[send_of[bad]], short))
+        short, has_send = self.brought(bad) - self.clock[bad], send_of[bad] >= 0
+        return merge_systematic(errors, (late, process[bad], short), (late & has_send, process[send_of[bad]], short))
+
+    def brought(self, rows: Int64) -> Int64:
+        """The timestamp of the message that each event received, as its send or its receive records it, or -1."""
+        send = self.messages.send_of[rows]
+        brought = np.where((send >= 0) & self.timed.present[send], self.clock[send], -1)
+        if len(self.carrying) and (carried := self.trace.get("carried.lamport")) is not None:
+            brought = np.where(isin(rows, self.carrying), np.maximum(brought, carried.values[rows]), brought)
+        return brought
+
+    @property
+    def compared(self) -> bool:
+        """Whether some timestamp has a predecessor or a message that it could contradict."""
+        return super().compared or len(self.carrying) > 0
 
     def text(self, row: int) -> str:
         """What an event did, with its timestamp."""
@@ -68,16 +85,25 @@ class LamportClocks(CountingClocks):
         """Describes one error."""
         merges = code == NOT_AFTER_SEND
         cause = int(self.messages.send_of[row] if merges else self.timed.before[row])
+        brought = int(self.brought(np.array([row]))[0])
+        if merges and (cause < 0 or not self.timed.present[cause] or self.clock[cause] != brought):
+            facts = {"recorded": int(self.clock[row]), "expected": f"at least {brought + 1}"}
+            sentence = f"{self.should_be(row, 'Lamport time', *facts.values())} Its message carried {brought}."
+            return Account(sentence, [], facts)
         smallest = int(self.clock[cause]) + int(merges or bool(self.convention.may[self.trace.kind[row]]))
         return self.not_greater(row, cause, "Lamport", lambda r: int(self.clock[r]), smallest)
 
 
 @rule(
-    LamportClocks, "clock.lamport", "event", fields=("lamport", "message"), allows_for_missing=True,
-    applies=LamportClocks.recorded,
+    LamportClocks, "clock.lamport", "event", fields=("lamport", "carried.lamport", "message"),
+    allows_for_missing=True, applies=LamportClocks.recorded,
 )  # fmt: skip
 def lamport(clocks: LamportClocks) -> Finding:
     """Recorded Lamport timestamps grow along each process and across each message."""
+    return judge_each_run(clocks, _judge)
+
+
+def _judge(clocks: LamportClocks) -> Finding:
     others = [unmatched(clocks), along_recovered_edges(clocks)]
     if not any(len(other.broken) for other in others):
         others.append(count_sends(clocks, lambda rows, _: clocks.clock[rows] - 1, NOT_AFTER_SEND))
@@ -107,16 +133,18 @@ def along_recovered_edges(clocks: LamportClocks) -> Finding:
 
 
 def unmatched(clocks: LamportClocks) -> Finding:
-    """Judges receives that no id, vector or declared channel matches with a send. O(n log n).
+    """Judges receives that no id, vector, carried timestamp or declared channel matches with a send. O(n log n).
 
     Whichever send it was, at least one candidate must have an earlier timestamp.
     """
     execution, trace, messages = clocks.execution, clocks.trace, clocks.messages
-    joined = messages.identified or bool((messages.send_of >= 0).any())
-    stamped = (trace.kind == Kind.RECEIVE) & clocks.timed.present
+    joined = messages.identified or (messages.origin is Origin.MATCHED and bool((messages.send_of >= 0).any()))
+    present = clocks.timed.present.copy()
+    present[clocks.carrying] = False
+    stamped = (trace.kind == Kind.RECEIVE) & present
     if joined or execution.happens_before.recovered is not None or not stamped.any():
         return Finding(0)
-    candidates = Candidates.of(trace, clocks.clock, clocks.timed.present)
+    candidates = Candidates.of(trace, clocks.clock, present)
     counts, narrowed = _narrow(clocks, candidates)
     none = (candidates.addressed > 0) & (candidates.earlier == 0)
     one, several = int((counts == 1).sum()), int((counts > 1).sum())

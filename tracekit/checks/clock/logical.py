@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, difference, order_by
+from tracekit.base.arrays import Bool, Int64, difference, isin, order_by
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.threads import parallel_map, slices
@@ -23,7 +23,9 @@ from tracekit.checks.rules.rows import RowView
 from tracekit.checks.rules.rule import Finding, together
 from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
+from tracekit.order.swapped import may_be_swapped
 from tracekit.results import Violation
+from tracekit.trace.schema import Kind
 
 WENT_BACK, STOOD_STILL, NOT_AFTER_SEND, MISSING_MERGE, FROM_THE_FUTURE, OWN_JUMPED, RESTARTED = range(1, 8)
 UNKNOWN_PROCESS, DUPLICATE, MISSING, WRONG_COUNT, BEHIND, AHEAD = range(8, 14)
@@ -46,6 +48,10 @@ ANOMALIES = {
 BY_CONVENTION = tuple(ANOMALIES[code][0] for code in (STOOD_STILL, OWN_JUMPED, WRONG_COUNT, BEHIND, AHEAD))
 """The anomalies that another convention would allow."""
 DECLARE = "; if the log is complete, declare that with --complete or `coverage` in tracekit.run"
+NO_ADDRESSEE = Statement(
+    Why.FIELD_MISSING,
+    "it has the timestamp of the previous send, which is right only in a multicast; record the addressees as `peer`",
+)
 UNLIMITED = 1 << 40
 """Stands for an unlimited number of missing events."""
 
@@ -196,6 +202,38 @@ class LogicalClocks(RowView):
     begun_before: Int64 = np.empty(0, np.int64)
     """The rows of first events whose clocks show that earlier events exist."""
 
+    still: Int64
+    """The rows whose `clock` is not above their process's previous one."""
+    printed: Int64 = np.empty(0, np.int64)
+    """The rows that only print the clock. They are left out of `timed`."""
+
+    @cached_property
+    def _repeats(self) -> tuple[Int64, Int64]:
+        """The rows of the sends that continue a multicast, and of those that may but do not record an addressee."""
+        rows, before = self.still, self.timed.before[self.still]
+        is_same = self.has_same_stamp(rows, before) & ~self.timed.restarted[rows]
+        if not is_same.any():
+            return rows[:0], rows[:0]
+        from tracekit.order.multicasts import find_copies, find_possible_copies
+
+        rows, before = rows[is_same], before[is_same]
+        return find_copies(self.trace, rows, before)[0], find_possible_copies(self.trace, rows, before)
+
+    @cached_property
+    def copies(self) -> Int64:
+        """The rows of the sends that continue a multicast, or may do so. They need not tick."""
+        return np.sort(np.concatenate(self._repeats))
+
+    def has_same_stamp(self, rows: Int64, others: Int64) -> Bool:
+        """Whether each of some rows has the timestamp of its counterpart."""
+        is_same: Bool = self.clock[rows] == self.clock[others]
+        return is_same
+
+    def must_tick(self, rows: Int64) -> Bool:
+        """Which of some events must advance their process's clock."""
+        must: Bool = self.convention.must[self.trace.kind[rows]] & ~isin(rows, self.copies)
+        return must
+
     def judge(self) -> Errors:
         """Every wrong timestamp, in row order."""
         raise NotImplementedError
@@ -250,12 +288,12 @@ class LogicalClocks(RowView):
         There are none if the process is declared whole. Other clocks that tick at the same sorts of events would have
         counted them. A `before` of -1 means the start of the process.
         """
-        most, must = np.full(len(rows), UNLIMITED), self.convention.must
+        most = np.full(len(rows), UNLIMITED)
         for kind in self.witnesses if len(rows) else ():
             if kind.recorded(self.execution):
                 other = self.execution.derive(kind)
                 if not (other.convention.doubts or (self.convention.may & ~other.convention.may).any()):
-                    itself = (must & other.convention.must)[self.trace.kind[rows]]
+                    itself = self.must_tick(rows) & other.must_tick(rows)
                     np.minimum(most, other.between(before, rows, itself), out=most)
         most[self.declared_whole(rows)] = 0
         return most
@@ -275,18 +313,29 @@ class LogicalClocks(RowView):
         self, *others: Finding, facts: Mapping[str, int] | None = None, reasons: tuple[Statement, ...] = ()
     ) -> Finding:
         """The errors in these timestamps, causes first, followed by the findings of other rules."""
+        if len(self.errors) and may_be_swapped(self.trace):
+            sentence = "threads may have swapped some lines, and a run that is not analyzed whole keeps their order"
+            return Finding(0, reasons=(Statement(Why.OTHER_PART, sentence),))
         missing = {"gaps in seq": len(self._gaps(False)), "zeros taken as no timestamp": self.timed.absent}
-        facts = {**self.errors.facts, **{name: n for name, n in {**missing, **(facts or {})}.items() if n}}
+        not_events = {
+            "further sends of a multicast": len(self._repeats[0]),
+            "lines that only print the clock": len(self.printed),
+        }
+        facts = {
+            **self.errors.facts,
+            **{name: n for name, n in {**missing, **not_events, **(facts or {})}.items() if n},
+        }
         causes, count = self.errors.causes(self.execution).tolist(), self.timed.count
         why = Statement(Why.EVENTS_MISSING, f"its clock is correct only if earlier events are missing{DECLARE}")
         own = Finding(count - len(self.unrecorded), causes, self.describe, undecided=self.unrecorded, why=why)
+        unaddressed = Finding(count - len(self._repeats[1]), undecided=self._repeats[1], why=NO_ADDRESSEE)
         compared = self.compared or causes or any(other.examined for other in others)
         for other in others:
             facts |= other.facts
         ticks = Statement(Assumed.CONVENTION, self.convention.words, choice=self.convention.choice)
         assumed = self.inferences if self.convention.textbook else (ticks, *self.inferences)
         return together(
-            self, "event", own, *others, examined=count if compared else 0, facts=facts,
+            self, "event", own, unaddressed, *others, examined=count if compared else 0, facts=facts,
             method="; ".join([(
                 "each event against its predecessor and its send"
             ), self.convention.words, *self.inferences]),
@@ -347,14 +396,35 @@ class CountingClocks(LogicalClocks):
     Attributes
     ----------
     name: the column.
+    carrying: the rows of the receives that record the timestamp of their message.
     """
 
     name: str
+    carrying: Int64
 
     @classmethod
     def recorded(cls, execution: Execution) -> bool:
         """Whether the trace has such timestamps."""
         return cls.name in execution.trace
+
+    def link(self, present: Bool) -> None:
+        """Sets `timed`, `still`, `printed` and `carrying`, given `clock`, `zero` and the rows with a timestamp."""
+        self.timed = Timed.known(self.execution, present, self.clock, self.zero)
+        self.still = self.timed.not_advancing(self.clock)
+        if len(self.still):
+            self._leave_out_printed()
+        self.carrying = self.still[:0]
+        if not self.execution.unusable(field := f"carried.{self.name}"):
+            is_receive = self.trace.is_kind(Kind.RECEIVE) & self.timed.present
+            self.carrying = np.flatnonzero(is_receive & self.trace.columns[field].present)
+
+    def _leave_out_printed(self) -> None:
+        from tracekit.checks.clock.printed import find_printed
+
+        printed = find_printed(self.trace, self.timed, self.clock, self.zero)
+        if printed.any():
+            self.timed, self.printed = self.timed.without(self.execution, printed), np.flatnonzero(printed)
+            self.still = self.timed.not_advancing(self.clock)
 
     def ticks(self, send_of: Int64, tick: int = UNLIMITED) -> Int64:
         """Shape (3, 2): how many events of each class kept, and how many advanced, their clock. Sends always advance.

@@ -58,6 +58,20 @@ class Timed:
         zeros = _absent_zeros(timed, clock, zero & present, execution.trace.process)
         return replace(cls.of(execution, present & ~zeros), absent=int(zeros.sum())) if zeros.any() else timed
 
+    def without(self, execution: Execution, lines: Bool) -> Timed:
+        """The same timestamps without some lines that are not events, and so leave no gap. O(n)."""
+        timed, rows = Timed.of(execution, self.present & ~lines), self.program.rows
+        so_far = np.empty(len(rows), np.int64)
+        so_far[rows] = np.cumsum(lines[rows])
+        first = rows[self.program.starts[execution.trace.process]]
+        earlier = np.where(timed.before >= 0, so_far[timed.before], so_far[first] - lines[first])
+        return replace(timed, missed=np.maximum(timed.missed - (so_far - earlier), 0), absent=self.absent)
+
+    def not_advancing(self, clock: Int64) -> Int64:
+        """The rows whose `clock` is not above that of the previous timestamp. O(n)."""
+        rows = np.flatnonzero(clock <= clock[self.before])
+        return rows[self.before[rows] >= 0]
+
     @property
     def count(self) -> int:
         """How many events have a timestamp."""

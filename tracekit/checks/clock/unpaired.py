@@ -30,7 +30,7 @@ Known = Callable[[Int64, int], Int64]
 
 def count_sends(clocks: CountingClocks, known: Known, code: int) -> Finding:
     """Finds the first receive on each channel for which too few sends are early enough. O(p r log n)."""
-    if clocks.messages.identified or len(clocks.errors):
+    if clocks.messages.identified or len(clocks.carrying) or len(clocks.errors):
         return Finding(0)
     trace, peer, rows = clocks.trace, np.asarray(clocks.peer, np.int64), clocks.execution.program_order.rows
     sends, receives = (rows[trace.kind[rows] == kind] for kind in (Kind.SEND, Kind.RECEIVE))

@@ -32,17 +32,19 @@ from tracekit.checks.clock.logical import (
     merge_systematic,
 )
 from tracekit.checks.clock.picture import comparison
-from tracekit.checks.clock.timed import Timed, may_have_learned
+from tracekit.checks.clock.runs import judge_each_run
+from tracekit.checks.clock.timed import may_have_learned
 from tracekit.checks.clock.unpaired import count_sends
 from tracekit.checks.rules.facts import Facts, expand_ranges
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
-from tracekit.kernels.clocks import STARTED
+from tracekit.kernels.clocks import CODES, STARTED
 from tracekit.kernels.engine import kernels
 from tracekit.order.recovered import Contradictions
 from tracekit.results import Violation
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
+from tracekit.trace.vectors import as_matrix
 
 SUMMARIES = {
     WENT_BACK: "{event} counts {here} of {name}, but the previous event, {earlier}, counted {known}.",
@@ -91,7 +93,7 @@ class VectorClocks(CountingClocks):
             slices(len(trace)),
         )
         self.zero = self._all_zero(present & (self.clock == 0))
-        self.timed = Timed.known(execution, present, self.clock, self.zero)
+        self.link(present)
         self.convention = Convention.of(self.ticks(np.empty(0, np.int64), tick=1), self.whole)
         self.begun_before = self.timed.first[self.clock[self.timed.first] > STARTED + 1]
         self.learned = may_have_learned(execution)
@@ -124,6 +126,45 @@ class VectorClocks(CountingClocks):
         send_of = self.messages.send_of[rows]
         return np.where(self.timed.present[send_of], send_of, -1)
 
+    def brought(self, rows: Int64, component: Int64) -> Int64:
+        """One component of the vector that each event received, as its send or else its receive records it; or zero."""
+        brought = self.entries(self.sends(rows), component)
+        if (by_receive := np.flatnonzero(self._has_only_carried(rows))).size:
+            brought[by_receive] = self._carried(rows[by_receive])[np.arange(len(by_receive)), component[by_receive]]
+        return brought
+
+    def _has_only_carried(self, rows: Int64) -> Bool:
+        """Which events record the vector of a message whose send is unknown, or has none."""
+        only_carried: Bool = isin(rows, self.carrying) & (self.sends(rows) < 0)
+        return only_carried
+
+    def _carried(self, rows: Int64) -> Int64:
+        column = self.trace.lists("carried.vclock")
+        assert column is not None, "asked only for rows that have one"
+        return as_matrix(column, rows, self.trace.components)
+
+    def _may_know_anything(self, rows: Int64) -> Bool:
+        """Which events received a message whose vector is unknown."""
+        is_unknown = self.learned[rows] | (self.sends(rows) != self.messages.send_of[rows])
+        may_know: Bool = is_unknown & ~self._has_only_carried(rows)
+        return may_know
+
+    def _compare_with_carried(self, codes: Int64) -> None:
+        """Adds the errors of receives that are right so far, and record a vector that no send shows. O(r p)."""
+        rows = self.carrying[self._has_only_carried(self.carrying) & (codes[self.carrying] == 0)]
+        if not len(rows):
+            return
+        before, width = self.timed.before[rows], self.trace.components
+        here, carried = as_matrix(self.column, rows, width), self._carried(rows)
+        earlier = as_matrix(self.column, np.maximum(before, 0), width) * (before >= 0)[:, None]
+        is_own = np.arange(width) == self.trace.process[rows, None]
+        follows_directly = (self.timed.missed[rows] == 0)[:, None]
+        invented = ~is_own & follows_directly & (here > np.maximum(earlier, carried))
+        yet_to_come = is_own & (carried > here - self.must_tick(rows)[:, None]) & (carried > 0)
+        code = np.select([invented | yet_to_come, here < carried], [FROM_THE_FUTURE, MISSING_MERGE])
+        component = (code > 0).argmax(axis=1)
+        codes[rows] = code[np.arange(len(rows)), component] + CODES * component
+
     def judge(self) -> Errors:
         """Compares each event with the previous one at its process, and with its send. O(n p)."""
         trace, loops = self.trace, kernels("clocks", work=len(self.values) + len(self.trace))
@@ -132,8 +173,9 @@ class VectorClocks(CountingClocks):
         columns = (trace.process, self.column.offsets, self.values, self._state(), self.timed.missed)
         shares = [np.arange(trace.components) % parts == part for part in range(parts)]
         parallel_map(lambda mine: loops.vector_errors(walk, *columns, self.messages.send_of, mine, codes), shares)
+        self._compare_with_carried(codes)
         bad = np.flatnonzero(codes)
-        errors = errors_of(bad, codes[bad] % loops.CODES, codes[bad] // loops.CODES)
+        errors = errors_of(bad, codes[bad] % CODES, codes[bad] // CODES)
         errors = replace(errors, doubtful=self._right_if_unrecorded(errors))
         errors = self._link_causes(errors) if len(errors) else errors
         eventless = np.diff(self.execution.program_order.starts) == 0
@@ -158,6 +200,7 @@ class VectorClocks(CountingClocks):
         state: Int8 = np.asarray(of_kind, np.int8)[self.trace.kind]
         state += self.learned * np.int8(loops.LEARNED) + timed.restarted * np.int8(loops.RESTARTED)
         state *= timed.present
+        state[self.copies] &= ~np.int8(loops.MUST_TICK)
         return state
 
     def _right_if_unrecorded(self, errors: Errors) -> Bool:
@@ -174,7 +217,7 @@ class VectorClocks(CountingClocks):
         counted = grown - ticks[kind] > self.timed.missed[rows]
         counted &= grown - ticks[kind] <= self.missing_between(before, rows)
         # A message cannot know of its own receipt, or of anything after it.
-        brought = self.entries(self.sends(rows), errors.component)
+        brought = self.brought(rows, errors.component)
         yet_to_come = own & (brought > self.clock[rows] - self.convention.must[kind])
         unseen = ~own & (not ticks[Kind.RECEIVE]) & ~self.declared_whole(rows)
         doubtful: Bool = high & ((counted & ~yet_to_come) | unseen)
@@ -214,11 +257,10 @@ class VectorClocks(CountingClocks):
     def _off(self, rows: Int64, component: Int64) -> tuple[Bool, Bool, Int64]:
         """Whether each component is certainly too low, whether it is certainly too high, and its right value."""
         before, missed, kind = self.timed.before[rows], self.timed.missed[rows], self.trace.kind[rows]
-        here, earlier, send = self.entries(rows, component), self.entries(before, component), self.sends(rows)
-        brought, own = self.entries(send, component), self.trace.process[rows] == component
-        stands = own & (here == earlier) & self.convention.must[kind] & (before >= 0)
-        unseen = self.learned[rows] | (send != self.messages.send_of[rows])
-        sure = own | ~(unseen | (missed > 0))
+        here, earlier = self.entries(rows, component), self.entries(before, component)
+        brought, own = self.brought(rows, component), self.trace.process[rows] == component
+        stands = own & (here == earlier) & self.must_tick(rows) & (before >= 0)
+        sure = own | ~(self._may_know_anything(rows) | (missed > 0))
         right = np.maximum(earlier, brought) + own * self.convention.may[kind]
         most = right + own * (missed + STARTED * (before < 0))
         right -= own & (before < 0)  # Clocks may count from 0.
@@ -232,7 +274,11 @@ class VectorClocks(CountingClocks):
         """
         rows, component, process = errors.at, errors.component, self.trace.process
         send, before = self.sends(rows), self.timed.before[rows]
-        here, known, brought = (self.entries(r, component) for r in (rows, before, send))
+        here, known, brought = (
+            self.entries(rows, component),
+            self.entries(before, component),
+            self.brought(rows, component),
+        )
         own, about = process[rows] == component, (process[send] == component) & (send >= 0)
         jumped = here - np.maximum(known, brought) - self.convention.may[self.trace.kind[rows]]
         late = ~own & (about | ((before >= 0) & (self.trace.kind[before] == Kind.RECEIVE)))
@@ -256,7 +302,8 @@ class VectorClocks(CountingClocks):
             sentence = f"{self.event(row)} records a vector clock that has components for {known}, not for {process}."
             return Account(sentence, [], {"recorded": process, "expected": known})
         earlier, send = int(self.timed.before[row]), int(self.sends(np.array([row]))[0])
-        here, known, brought = self.entries(np.array([row, earlier, send]), np.full(3, component)).tolist()
+        here, known = self.entries(np.array([row, earlier]), np.full(2, component)).tolist()
+        brought = int(self.brought(np.array([row]), np.array([component]))[0])
         own, name = component == trace.process[row], trace.processes[component]
         wanted = max(known, brought) + int(own) * int(self.convention.may[trace.kind[row]])
         words = SUMMARIES[FROM_THE_FUTURE if code == UNKNOWN_PROCESS else code]
@@ -299,12 +346,12 @@ class VectorClocks(CountingClocks):
         every = np.arange(max(len(clock), self.trace.components))
         rows, own = np.full(len(every), row), every == self.trace.process[row]
         here, before = self.entries(rows, every), self.timed.before[rows]
-        least = np.maximum(self.entries(before, every), self.entries(self.sends(rows), every))
-        least += own & self.convention.must[self.trace.kind[row]] & (before >= 0)
+        least = np.maximum(self.entries(before, every), self.brought(rows, every))
+        least += own & self.must_tick(rows) & (before >= 0)
         too_low, too_high, _ = self._off(rows, every)
         right = np.where(too_low | too_high, least, here)
         right[component] = wanted if here[component] > wanted else least[component]
-        unseen = self.learned[row] or self.timed.missed[row] or self.sends(rows)[0] != self.messages.send_of[row]
+        unseen = self._may_know_anything(rows)[0] or self.timed.missed[row]
         return here.tolist(), right.tolist(), not unseen or bool((right < here).any())
 
 
@@ -335,11 +382,15 @@ class Contradicted(Facts):
 
 
 @rule(
-    VectorClocks, "clock.vector", "event", fields=("vclock", "message"), allows_for_missing=True,
-    applies=VectorClocks.recorded,
+    VectorClocks, "clock.vector", "event", fields=("vclock", "carried.vclock", "message"),
+    allows_for_missing=True, applies=VectorClocks.recorded,
 )  # fmt: skip
 def vector(clocks: VectorClocks) -> Finding:
     """Recorded vector timestamps match those that follow from program order and messages."""
+    return judge_each_run(clocks, _judge)
+
+
+def _judge(clocks: VectorClocks) -> Finding:
     late = len(clocks.begun_before)
     facts = {"events with unknown sends": clocks.unsent, "processes that had begun before": late}
     others = [check_contradictions(clocks)]

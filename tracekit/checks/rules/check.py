@@ -33,6 +33,7 @@ class Check:
     why_not: says why the check has nothing to examine, for a user who asked for it by name. It may return an empty
         string, which leaves the usual sentence.
     only_measures: whether the check has no verdict in a run, because the bound that it judges is not declared.
+    on_request: most systems break the rule by design, so it runs only if it is required, or with ``--all``.
     """
 
     name: str
@@ -45,6 +46,7 @@ class Check:
     asked: Callable[[Options], bool] | None = None
     why_not: Callable[[Execution], str] | None = field(default=None, kw_only=True)
     only_measures: Callable[[Execution], bool] = field(default=lambda execution: False, kw_only=True)
+    on_request: bool = field(default=False, kw_only=True)
 
     @property
     def family(self) -> str:
@@ -86,13 +88,14 @@ def check(
     asked: Callable[[Options], bool] | None = None,
     why_not: Callable[[Execution], str] | None = None,
     only_measures: Callable[[Execution], bool] = lambda execution: False,
+    on_request: bool = False,
 ) -> Callable[[CheckFunction], CheckFunction]:
     """Registers a function as a check; see `Check` for the parameters."""
 
     def register(function: CheckFunction) -> CheckFunction:
         REGISTERED[name] = Check(
             name, function, applies, columns, measured, declared, search, asked,
-            why_not=why_not, only_measures=only_measures,
+            why_not=why_not, only_measures=only_measures, on_request=on_request,
         )  # fmt: skip
         return function
 

@@ -225,6 +225,7 @@ def rule(
     columns: tuple[str, ...] = (),
     reads: Sequence[str] | None = None,
     selects: Sequence[str] = (),
+    on_request: bool = False,
 ) -> Callable[[Callable[[ViewT], Finding]], Callable[[Execution, Options], CheckResult]]:
     """Registers a rule as a check. ``docs/reference/checks/FAMILY.md`` explains what it means.
 
@@ -237,7 +238,7 @@ def rule(
     domain: the prefix of the rule's events and fields, if it differs from the family's name.
     fields: the fields that the rule reads, if they are not the domain's.
     allows_for_missing: the rule accounts for missing events itself, so every broken case is a violation.
-    measured, columns: see `Check`.
+    measured, columns, on_request: see `Check`.
     declared: whether the run declares the bound or guarantee that a measured check judges. If not, it only measures.
     declaration: the setting that declares it.
     decides: whether a measured check that needs no declaration is required in this run.
@@ -274,7 +275,7 @@ def rule(
         occurs = applies or (lambda execution: domain_occurs(execution, prefix))
         return check(
             name, applies=occurs, columns=columns, measured=measured, declared=declared or decides,
-            only_measures=only_measures, why_not=why_not,
+            only_measures=only_measures, why_not=why_not, on_request=on_request,
         )(judge)  # fmt: skip
 
     return register

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import chain, count
 from typing import Any, NamedTuple
 
@@ -36,6 +36,17 @@ class _Maps(NamedTuple):
     component: NDArray[Any]
     value: NDArray[Any]
     present: NDArray[np.bool_]
+
+
+def build_columns(
+    clocks: Mapping[str, Clocks], declared: Sequence[str], process: AnyColumn, at: str
+) -> tuple[Sequence[str], dict[str, AnyColumn]]:
+    """Returns the components that all these columns share, and the columns. Raises like `Clocks.column`."""
+    components = declared
+    for one in clocks.values():
+        components = one.components(components, process)
+    columns = {name: one.column(components, at) for name, one in clocks.items()}
+    return components, columns if components else {}
 
 
 class Clocks:

@@ -28,7 +28,7 @@ from tracekit.formats.format import Format
 from tracekit.formats.json_columns import BYTES_PER_STEP
 from tracekit.formats.json_fields import REPEATED_KEY, repeated_keys
 from tracekit.formats.native import json_cells
-from tracekit.formats.native.json_clocks import Clocks
+from tracekit.formats.native.json_clocks import Clocks, build_columns
 from tracekit.formats.native.json_lines import (
     COMPLETE,
     Events,
@@ -56,6 +56,7 @@ from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import FIELD, KINDS, Type
 from tracekit.trace.trace import TORN, Trace
+from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields, find_field
 
 NAME = "tracekit-jsonl"
@@ -257,7 +258,7 @@ class _Log:
 
         want = self.wants[name] = _want(name, self.metadata.columns)
         shown = want if isinstance(want, str) else "list of micro-operations" if want else "value"
-        shown = "vector clock" if name == "vclock" else shown
+        shown = "vector clock" if name in VECTORS else shown
         field = self.fields[name] = _collector(name, want, bad)
         field.skip(done)
         return field
@@ -271,23 +272,20 @@ class _Log:
         """Builds the trace."""
         metadata, at = self.metadata, str(self.path)
         names = list(dict.fromkeys((*metadata.columns, "process", "kind", *self.fields)))
-        clocks = self.fields.pop("vclock", None)
-        names = [name for name in names if name != "vclock" or clocks is None]
+        clocks = {name: field for name in VECTORS if isinstance(field := self.fields.pop(name, None), Clocks)}
+        names = [name for name in names if name not in clocks]
         built = (parallel_map if self.text.size >= json_cells.BULK_FROM else map)(self._column, names)
         columns = {
             name: column
             for name, column in zip(names, built, strict=True)
             if name in metadata.columns or name in ("process", "kind") or column.present.any()
         }
-        processes = metadata.processes
-        if isinstance(clocks, Clocks):
-            processes = clocks.components(processes, columns["process"])
-            column = clocks.column(processes, at)
-            columns |= {"vclock": column} if processes else {}
+        processes, vectors = build_columns(clocks, metadata.processes, columns["process"], at)
+        columns |= vectors
         if metadata.typed:
             columns = {name: columns[name] for name in metadata.columns if name in columns} | columns
         lines = np.concatenate([np.empty(0, np.int64), *self.lines])
-        del clocks, self.lines[:]
+        del clocks, vectors, self.lines[:]
         self.text.release()
         added = self._locations(columns, lines)
         trace = assemble(
@@ -337,7 +335,7 @@ def _values_of(rows: list[dict[str, Any]], name: str) -> list[Any]:
 
 
 def _collector(name: str, want: Want, bad: Callable[[int, Any], object]) -> Field:
-    return Clocks(bad) if name == "vclock" else Objects(want, bad) if isinstance(want, dict) else Values(want, bad)
+    return Clocks(bad) if name in VECTORS else Objects(want, bad) if isinstance(want, dict) else Values(want, bad)
 
 
 def _ignore(row: int, value: Any) -> None:

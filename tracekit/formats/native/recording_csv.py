@@ -34,7 +34,7 @@ from tracekit.formats.native.csv_rows import (
     split_rows,
 )
 from tracekit.formats.native.json_cells import Cells
-from tracekit.formats.native.json_clocks import Clocks
+from tracekit.formats.native.json_clocks import Clocks, build_columns
 from tracekit.formats.native.json_values import TRANSACTION, Batch, Objects, Values, quote
 from tracekit.formats.native.log_metadata import Metadata, NativeLog
 from tracekit.formats.pieces import Piece, Text
@@ -53,6 +53,7 @@ from tracekit.trace.assemble import assemble, validate_columns
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, numbers_of
 from tracekit.trace.schema import KINDS, Type
 from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, Trace
+from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import find_field
 
 NAME = "tracekit-csv"
@@ -96,7 +97,7 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
     fields = {name: _collector(name, partial(_note, found)) for name, found in problems.items()}
     lines = _read_rows(text, header, fields, rejects)
     metadata = Metadata(str(path), rejects)
-    clocks = fields.pop("vclock", None)
+    clocks = {name: field for name in VECTORS if isinstance(field := fields.pop(name, None), Clocks)}
     build = partial(_column, fields, text.size)
     names = list(fields)
     built = (parallel_map if text.size >= json_cells.BULK_FROM else map)(build, names)
@@ -105,12 +106,9 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
     if isinstance(notes := columns.pop(CSV_METADATA, None), Column):
         _read_metadata(notes, lines, metadata)
     _skip_values(problems, lines, rejects)
-    processes = metadata.processes
-    if isinstance(clocks, Clocks):
-        processes = clocks.components(processes, columns["process"])
-        column = clocks.column(processes, str(path))
-        columns |= {"vclock": column} if processes else {}
-        _skip_values(problems, lines, rejects)
+    processes, vectors = build_columns(clocks, metadata.processes, columns["process"], str(path))
+    columns |= vectors
+    _skip_values(problems, lines, rejects)
     text.release()
     if not (has_own_lines := bool({"source", "line"} & columns.keys())):
         columns |= {"source": constant(path.name, len(lines)), "line": Column(lines)}
@@ -188,7 +186,7 @@ def _type(name: str) -> Type | None:
 
 def _collector(name: str, bad: Bad) -> Field:
     """Returns what collects a column. One of unknown type is collected as integers or strings, and then inferred."""
-    if name == "vclock":
+    if name in VECTORS:
         return Clocks(bad)
     return Objects(TRANSACTION, bad) if name == "txn" else Values((_type(name) or Type.TEXT_OR_INT).value, bad)
 

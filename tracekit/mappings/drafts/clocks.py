@@ -12,7 +12,7 @@ from tracekit.formats.values import Values
 from tracekit.formats.vector_clocks import parse_clock
 from tracekit.mappings.drafts.guesses import has_word, is_named, words
 from tracekit.mappings.drafts.log_columns import Strings, inline
-from tracekit.mappings.drafts.parties import ACTS, MOST, RECEIVE, SEND, Parties
+from tracekit.mappings.drafts.parties import ACTS, INTERNAL, MOST, RECEIVE, SEND, Parties
 from tracekit.mappings.templates import MEANING
 
 Stamps = Sequence[list[int] | dict[str, int] | None]
@@ -183,6 +183,18 @@ class Clocks:
                 lines.append(f"unread.{target} = {inline(question)}")
             lines += self.log.lines(target, sources)
         return lines
+
+    def name_lines(self) -> list[str]:
+        """Writes a line that names a table's start-up and shutdown lines, so that the checks can tell them apart."""
+        log, acts = self.log, self.parties.acts
+        steps = [step for own in self.own.values() for step in self._steps(own)]
+        for path in (path for path in log.paths if steps and path != MEANING and log.words(path)):
+            cells = log.cells(path)
+            events = {cells[step.row] for step in steps if step.size > 0 or acts[step.row] != INTERNAL}
+            idle = {cells[step.row] for step in steps} - events
+            if printing := sorted(word for word in idle if word and has_word(word, "@reports")):
+                return log.line("name", path, when={path: printing})
+        return []
 
     def _question(self, own: Mapping[str, str], steps: Sequence[Step], *, matched: bool) -> str:
         parties = self.parties

@@ -143,12 +143,13 @@ def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tab
     """Writes tables for rows that are events, with a protocol's fields, messages and clocks."""
     if not (fields := find(log)):
         return None
-    kind, clocks, run, claims = None, [], [], [*fields.claims]
+    kind, clocks, idle, run, claims = None, [], [], [], [*fields.claims]
     if fields.clients:
         mapped = [*log.process(fields.rows, "client", "process", threads=True), 'kind = { constant = "internal" }']
     else:
         exchange = Exchange(log, fields.rows)
         kind, clocks, run = exchange.kind, exchange.clock_lines(), exchange.run_lines()
+        idle = exchange.clocks.name_lines()
         mapped = exchange.process_lines() + exchange.kind_lines() + exchange.message_lines()
         mapped += protocols.known_leader(log, exchange) if "raft.election-safety" in claims else []
         is_plain = exchange.claims and not fields.lines
@@ -156,7 +157,7 @@ def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tab
         claims += ["channel.delivery"] if is_plain and exchange.ids else []
     mapped += log.time("time_ns", log.take(log.time_column("time", fields.rows)))
     if not any(line.startswith("name =") for line in fields.lines):
-        mapped += _name(log, kind, raft="raft.term-monotonic" in claims)
+        mapped += _name(log, kind, raft="raft.term-monotonic" in claims) or idle
     if claims:
         run.append(f"claims = {inline([*claims, DEFAULTS])}    # what these fields decide, and whatever else they show")
     lines = ["[event]", *mapped, *fields.lines, *clocks, *(["", "[run]", *run] if run else [])]

@@ -9,15 +9,18 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.analysis.parts.cut import Carry, Cut, Forgotten, InTime, Window, last_of_each
-from tracekit.analysis.parts.cuts.choosing import columns, has_ids, stops
-from tracekit.analysis.parts.cuts.messages import SEND, beyond, in_flight, mask, with_messages, without_send
+from tracekit.analysis.parts.cuts.choosing import has_ids, stops
+from tracekit.analysis.parts.cuts.messages import SEND, STAMPS, beyond, in_flight, mask, with_messages, without_send
 from tracekit.base.arrays import Bool
 from tracekit.base.statements import Assumed
 from tracekit.checks.clock.hybrid import COARSE, COLUMNS, HybridClocks
 from tracekit.checks.clock.lamport import LamportClocks
-from tracekit.checks.clock.logical import BY_CONVENTION, LogicalClocks
+from tracekit.checks.clock.logical import BY_CONVENTION, CountingClocks, LogicalClocks
+from tracekit.checks.clock.printed import may_be_printed
+from tracekit.checks.clock.runs import fresh_starts
 from tracekit.checks.clock.timed import zeros_between
 from tracekit.checks.clock.vector import VectorClocks
+from tracekit.order.swapped import may_be_swapped
 
 CHECKS = {"clock.lamport": LamportClocks, "clock.vector": VectorClocks, "clock.hybrid": HybridClocks}
 FIELDS = {LamportClocks: ("lamport",), VectorClocks: ("vclock",), HybridClocks: COLUMNS}
@@ -39,6 +42,9 @@ def _carry(window: Window) -> Carry:
             continue
         clocks, doubtful = execution.derive(view), np.zeros(len(trace), np.bool_)
         keep |= _last(window, clocks.timed.present)
+        keep |= _last_multicast(window, clocks)
+        if isinstance(clocks, CountingClocks):
+            doubtful |= _depend_on_ends(window, clocks)
         if clocks.zero.any():
             keep |= _last(window, clocks.timed.present & ~clocks.zero)
             doubtful |= _near_unclear_zeros(clocks)
@@ -49,7 +55,29 @@ def _carry(window: Window) -> Carry:
             keep |= mask(window, np.flatnonzero(exact)[-1:])
             doubtful |= _excused_readings(clocks) & exact.any()
         touches[TIMESTAMPS[name]] = beyond(window, doubtful)
-    return Carry(with_messages(window, keep), touches=touches)
+    retract = dict[str, Bool | None]({"clock.*": None} if may_be_swapped(trace) else {})
+    return Carry(with_messages(window, keep), touches=touches, retract=retract)
+
+
+def _last_multicast(window: Window, clocks: LogicalClocks) -> Bool:
+    """The sends that have their process's last timestamp. A further one must have another addressee."""
+    trace = clocks.trace
+    if not len(clocks.copies):
+        return mask(window, clocks.copies)
+    last = np.flatnonzero(_last(window, clocks.timed.present))
+    last_of_process = np.zeros(len(trace.processes), np.int64)
+    last_of_process[trace.process[last]] = last
+    sends = np.append(clocks.copies, clocks.timed.before[clocks.copies])
+    return mask(window, sends[clocks.has_same_stamp(sends, last_of_process[trace.process[sends]])])
+
+
+def _depend_on_ends(window: Window, clocks: CountingClocks) -> Bool:
+    """The rows that may begin a new run or only print the clock. That depends on how all logs begin and end."""
+    at_shutdown = clocks.printed[~clocks.zero[clocks.printed]]
+    doubtful = mask(window, at_shutdown, fresh_starts(clocks))
+    if len(clocks.still) and len(errors := clocks.errors.at):
+        doubtful[errors] |= may_be_printed(clocks.trace, clocks.timed, clocks.clock, clocks.zero)[errors]
+    return doubtful
 
 
 def _last(window: Window, chosen: Bool) -> Bool:
@@ -83,8 +111,6 @@ def _excused_readings(clocks: HybridClocks) -> Bool:
     excused: Bool = clocks.bound & clocks.readable & ~clocks.by_reading & (clocks.physical != expected)
     return excused
 
-
-STAMPS = columns("lamport", "vclock", "hlc.*")
 
 CUTS = (
     InTime(

@@ -1,4 +1,4 @@
-"""Critical sections of processes that are their own clients. The run ends by itself after the last one."""
+"""Processes that are their own clients, such as those of a mutex. The run ends by itself after the last operation."""
 
 from __future__ import annotations
 
@@ -7,20 +7,21 @@ from reference_impls.runtime.world import Stage
 from tracekit.protocols import Simulation
 
 DEADLOCK_TIMEOUT = 5 * SECOND
-"""If no section ends for this long, the processes are considered deadlocked, as with some mutants."""
+"""If no operation ends for this long, the processes are considered deadlocked, as with some mutants."""
 
 
-class SectionsWorkload:
-    """Counts critical sections until all have ended. The client count is ignored."""
+class CountedWorkload:
+    """Counts the events that end an operation, until all have happened. The client count is ignored."""
 
-    def __init__(self, simulation: Simulation) -> None:
+    def __init__(self, simulation: Simulation, event: str) -> None:
+        self.event = event
         self.total = simulation.operations
         self.finished = 0
 
     def begin(self, stage: Stage) -> None:
         """No message is lost here, so the run becomes idle by itself once the faults stop."""
         self.stage = stage
-        stage.on_event("lock.release", self._released)
+        stage.on_event(self.event, self._count)
         if self.total:
             self._watch(-1)
         else:
@@ -32,7 +33,7 @@ class SectionsWorkload:
     def ended(self, name: str) -> None:
         """No process finishes by itself."""
 
-    def _released(self, name: str) -> None:
+    def _count(self, name: str) -> None:
         self.finished += 1
         self.stage.progress(self.finished, self.total)
         if self.finished == self.total:

@@ -1,0 +1,58 @@
+"""Recognizes a multicast that is logged as one send for each addressee. All those sends are one event."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+
+def find_copies(trace: Trace, rows: Int64, before: Int64) -> tuple[Int64, Int64]:
+    """Returns the sends that continue a multicast, and for each the first send of that multicast. O(k log k).
+
+    A send continues one if it directly follows a send with the same name, and has a new addressee.
+
+    rows, before: the events that have the same timestamp or message id as their process's previous one, and that one.
+    """
+    peer = trace.get("peer")
+    if peer is None:
+        return rows[:0], rows[:0]
+    is_alike = _are_alike(trace, rows, before) & peer.has(rows) & peer.has(before)
+    rows, before = rows[is_alike], before[is_alike]
+    order = order_by(trace.process[rows], trace.seq[rows])
+    rows, before = rows[order], before[order]
+
+    begins = before != np.append(-1, rows)[:-1]
+    firsts, multicast = before[begins], np.cumsum(begins) - 1
+    addressed = combine_codes(np.append(np.arange(len(firsts)), multicast), peer.values[np.append(firsts, rows)])
+    is_new = _is_first(addressed)[len(firsts) :]
+    return rows[is_new], firsts[multicast[is_new]]
+
+
+def find_possible_copies(trace: Trace, rows: Int64, before: Int64) -> Int64:
+    """Returns the sends that would continue a multicast if their addressees differed, which the log does not say.
+
+    Different message ids show that they are different sends. The parameters are those of `find_copies`.
+    """
+    is_possible = _are_alike(trace, rows, before)
+    if (peer := trace.get("peer")) is not None:
+        is_possible &= ~(peer.has(rows) & peer.has(before))
+    if (message := trace.get("message")) is not None:
+        is_possible &= ~message.differs(rows, before)
+    return rows[is_possible]
+
+
+def _are_alike(trace: Trace, rows: Int64, others: Int64) -> Bool:
+    """Whether each row and its counterpart are sends with the same name, or without one."""
+    are_alike: Bool = (trace.kind[rows] == Kind.SEND) & (trace.kind[others] == Kind.SEND)
+    if (name := trace.get("name")) is not None:
+        are_alike &= (name.has(rows) == name.has(others)) & ~name.differs(rows, others)
+    return are_alike
+
+
+def _is_first(codes: Int64) -> Bool:
+    is_first = np.zeros(len(codes), np.bool_)
+    is_first[np.unique(codes, return_index=True)[1]] = True
+    return is_first
