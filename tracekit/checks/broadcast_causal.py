@@ -82,11 +82,12 @@ class CausalPast:
         what = f"without having delivered {awaited}" if is_skipped else f"before {awaited}"
         rows = [*chain.tolist(), int(early.at), *([] if is_skipped else [int(late.at)])]
         facts = {"process": receiver, "messages": [message, awaited]}
+        links = [(*pair, self._link(*pair)) for pair in pairwise(rows)]
         violation = witness.violation(
             b.execution, "delivered-without-its-cause" if is_skipped else "delivered-before-its-cause",
             f"{receiver} delivered {message} {what}, but {why}. Messages must be delivered in causal order.",
             [(row, b.execution.text(row)) for row in rows], facts=facts,
-            ties=[(*pair, self._link(*pair)) for pair in pairwise(rows)], moment=b.picture(self.positions[rows].tolist(), facts),
+            ties=links, moment=b.picture(self.positions[rows].tolist(), facts),
         )  # fmt: skip
         return replace(violation, rivals=() if is_skipped else (b.event(delivery),))
 

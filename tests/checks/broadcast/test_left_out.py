@@ -15,23 +15,28 @@ from tracekit.trace.run import Run
 SEEDS = st.integers(0, 2**32)
 
 
+def broken(trace):
+    """These runs skip messages, which only causal order forbids. `test_causal_order` damages causal runs."""
+    return violated(trace, "broadcast").keys() - {"broadcast.causal-order"}
+
+
 @examples(60)
 @given(SEEDS, st.booleans())
 def test_sorts_of_events_left_out(seed: int, indexed: bool) -> None:
     """But restarts: a message delivered again tells of one that is not recorded, or of a mistake."""
     whole = trace(run(seed, mistakes=False))
-    assert not violated(whole, "broadcast")
+    assert not broken(whole)
     for left_out in selections(whole, Random(seed), 6):
         parts = [part for part in left_out if part[1] != "broadcast.restart"]
-        assert not violated(without(whole, parts, indexed), "broadcast"), parts
+        assert not broken(without(whole, parts, indexed)), parts
 
 
 @examples(60)
 @given(SEEDS, st.booleans())
 def test_beginnings_ends_and_fields_left_out(seed: int, indexed: bool) -> None:
     draw, whole = Random(seed), trace(run(seed, mistakes=False), Run(n=3))
-    assert not violated(shorter(whole, draw, indexed), "broadcast")
-    assert not violated(blank(whole, draw.choice(PROCESSES), "broadcast.message"), "broadcast")
+    assert not broken(shorter(whole, draw, indexed))
+    assert not broken(blank(whole, draw.choice(PROCESSES), "broadcast.message"))
 
 
 @examples(60)
@@ -39,4 +44,4 @@ def test_beginnings_ends_and_fields_left_out(seed: int, indexed: bool) -> None:
 def test_a_process_of_which_nobody_knows(seed: int, hidden: str, n: int | None) -> None:
     rows = [fields for fields in run(seed, mistakes=False) if fields["process"] != hidden]
     declared = {name: {"start": True, "end": True} for name in PROCESSES if name != hidden}
-    assert not violated(trace(rows, Run(n=n, coverage=declared)), "broadcast")
+    assert not broken(trace(rows, Run(n=n, coverage=declared)))

@@ -28,6 +28,10 @@ def find_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
     is_printing = 2 * on_edge > np.bincount(sort, idle)
     is_unnamed_zero = trace.is_kind(Kind.INTERNAL) & (sort == 0) & at_start
     printed: Bool = (idle & is_printing[sort]) | is_unnamed_zero
+
+    # The line before the first tick stays, because it shows from which value the clock ticked.
+    before_tick = timed.before[ticks & (timed.before >= 0)]
+    printed[before_tick[at_start[before_tick]]] = False
     return printed
 
 

@@ -48,6 +48,20 @@ def fresh_starts(clocks: CountingClocks) -> Int64:
     return starts
 
 
+def may_begin_runs(clocks: CountingClocks, starts: Int64, is_last_part: bool) -> bool:
+    """Whether the fresh starts in a part of a log may begin new runs, so that only the whole log can tell.
+
+    The part must have each process's last timestamp and last fresh start from earlier parts.
+    """
+    trace = clocks.trace
+    if trace.is_kind(Kind.CRASH, Kind.RESTART).any():
+        return False
+    going_on = np.flatnonzero(clocks.timed.present & ~isin(trace.process, trace.process[starts]))
+    if is_last_part:
+        return not len(going_on) and len(clocks.timed.first) > 1
+    return not _overlap_in_time(trace, [going_on, starts])
+
+
 def _rows_by_run(clocks: CountingClocks) -> list[Int64]:
     """The rows of each run, or an empty list unless there are several."""
     trace, starts = clocks.trace, fresh_starts(clocks)
@@ -85,7 +99,7 @@ def _overlap_in_time(trace: Trace, runs: list[Int64]) -> bool:
     if column is None:
         return False
     times = [column.values[rows[column.has(rows)]] for rows in runs]
-    spans = np.array([(own.min(), own.max()) for own in times if len(own)]).reshape(-1, 2)
+    spans = np.array([(own.min(), own.max()) for own in times if len(own)], np.int64).reshape(-1, 2)
     return bool((spans[1:, 0] < spans[:-1, 1]).any())
 
 

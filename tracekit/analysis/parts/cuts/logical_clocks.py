@@ -17,7 +17,7 @@ from tracekit.checks.clock.hybrid import COARSE, COLUMNS, HybridClocks
 from tracekit.checks.clock.lamport import LamportClocks
 from tracekit.checks.clock.logical import BY_CONVENTION, CountingClocks, LogicalClocks
 from tracekit.checks.clock.printed import may_be_printed
-from tracekit.checks.clock.runs import fresh_starts
+from tracekit.checks.clock.runs import fresh_starts, may_begin_runs
 from tracekit.checks.clock.timed import zeros_between
 from tracekit.checks.clock.vector import VectorClocks
 from tracekit.order.swapped import may_be_swapped
@@ -44,6 +44,7 @@ def _carry(window: Window) -> Carry:
         keep |= _last(window, clocks.timed.present)
         keep |= _last_multicast(window, clocks)
         if isinstance(clocks, CountingClocks):
+            keep |= _last_fresh_starts(window, clocks)
             doubtful |= _depend_on_ends(window, clocks)
         if clocks.zero.any():
             keep |= _last(window, clocks.timed.present & ~clocks.zero)
@@ -71,12 +72,20 @@ def _last_multicast(window: Window, clocks: LogicalClocks) -> Bool:
     return mask(window, sends[clocks.has_same_stamp(sends, last_of_process[trace.process[sends]])])
 
 
+def _last_fresh_starts(window: Window, clocks: CountingClocks) -> Bool:
+    """The last two timestamps of each process that show its clock starting again."""
+    starts = np.flatnonzero(_last(window, mask(window, fresh_starts(clocks))))
+    return mask(window, starts, clocks.timed.before[starts])
+
+
 def _depend_on_ends(window: Window, clocks: CountingClocks) -> Bool:
     """The rows that may begin a new run or only print the clock. That depends on how all logs begin and end."""
     at_shutdown = clocks.printed[~clocks.zero[clocks.printed]]
-    doubtful = mask(window, at_shutdown, fresh_starts(clocks))
-    if len(clocks.still) and len(errors := clocks.errors.at):
-        doubtful[errors] |= may_be_printed(clocks.trace, clocks.timed, clocks.clock, clocks.zero)[errors]
+    doubtful = mask(window, at_shutdown)
+    starts = fresh_starts(clocks)
+    doubtful[starts] = len(starts) and may_begin_runs(clocks, starts, window.final)
+    if len(clocks.still) and (idle := may_be_printed(clocks.trace, clocks.timed, clocks.clock, clocks.zero)).any():
+        doubtful |= idle & mask(window, clocks.judge().at)
     return doubtful
 
 
