@@ -5,11 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import partial
 
-from .sample import Row, Sample, trace
+from tracekit.protocols import Simulation
+
+from .sample import Row, Sample, simulated, trace
 
 
 def broadcasts() -> Iterator[Sample]:
-    """Broadcasts that are delivered incorrectly."""
+    """A correct causal broadcast, and broadcasts that are delivered incorrectly."""
+    yield simulated(
+        "causal-broadcast", "Three processes hold messages back until they have delivered their causes.", "", "",
+        Simulation(nodes=3, seed=1, operations=12), "causal-broadcast",
+    )  # fmt: skip
 
     def row(process: str, name: str, message: str, index: int) -> Row:
         fields = {"name": f"broadcast.{name}", "broadcast.message": message, "index": index}

@@ -12,13 +12,13 @@ from itertools import pairwise
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Link, Statement, Why
 from tracekit.checks.broadcast import Broadcasts, MessageEvents
 from tracekit.checks.rules import witness
 from tracekit.checks.rules.causal_order import NEVER, Deliveries, find_awaited
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.rule import Finding, never, rule, together
-from tracekit.order.happens_before import HAPPENS_BEFORE, SAME_PROCESS, HappensBefore
+from tracekit.order.happens_before import SAME_PROCESS, HappensBefore
 from tracekit.order.matching import Messages, Origin
 from tracekit.results import Violation
 
@@ -93,7 +93,9 @@ class CausalPast:
 
     def _link(self, first: int, second: int) -> Statement:
         process = self.order.trace.process
-        return SAME_PROCESS if process[first] == process[second] else HAPPENS_BEFORE
+        if process[first] == process[second]:
+            return SAME_PROCESS
+        return Statement(Link.MESSAGE, f"broadcast {self.view.message(self.positions[first])}")
 
 
 def _named(events: MessageEvents) -> MessageEvents:

@@ -19,7 +19,7 @@ GROUPS = {
     "Locks and leases": ("lock", "lamport-mutex"),
     "Snapshots": ("chandy-lamport", "lai-yang", "snapshot"),
     "Clocks": ("lamport", "vector", "hybrid", "clock"),
-    "Messages and broadcast": ("channel", "timing", "broadcast"),
+    "Messages and broadcast": ("channel", "timing", "broadcast", "causal-broadcast"),
     "Partitioned logs and watches": ("partition", "watch"),
     "Distributed hash tables": ("dht",),
     "Spans": ("spans",),

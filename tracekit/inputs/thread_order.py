@@ -26,7 +26,7 @@ def _in_vector_order(trace: Trace) -> Trace:
     moved = trace.select(rows)
     by_position = {name: column for name, column in trace.columns.items() if name == "index"}
     moved = replace(moved, seq=trace.seq, columns={**moved.columns, **by_position})
-    if _has_wrong_vector(moved):
+    if not _has_right_vectors(moved):
         return trace
     misplaced = np.flatnonzero(rows != np.arange(len(rows)))
     sentence = (
@@ -36,8 +36,11 @@ def _in_vector_order(trace: Trace) -> Trace:
     return replace(moved, inferred=(*trace.inferred, Statement(Assumed.ORDER, sentence)))
 
 
-def _has_wrong_vector(trace: Trace) -> bool:
-    from tracekit.checks.clock.vector import vector
+def _has_right_vectors(trace: Trace) -> bool:
+    """A doubt about which events tick counts as wrong, since sorting may have put a wrong vector next to its equal."""
+    from tracekit.checks.clock.vector import VectorClocks, vector
 
     execution = Execution(trace)
-    return bool(vector(execution, execution.options).violations)
+    if vector(execution, execution.options).violations:
+        return False
+    return not execution.derive(VectorClocks).convention.doubts

@@ -36,9 +36,6 @@ class OffByOne(CausalNode):
     def _has_its_causes(self, message: Broadcast) -> bool:
         return all(count <= self.vector[member] + 1 for member, count in message.vector.items())
 
-    def _merge(self, message: Broadcast) -> None:
-        self.vector[message.sender] += 1
-
 
 class StaleStamp(CausalNode):
     """Stamps a message with what it had delivered at the time of its previous broadcast."""

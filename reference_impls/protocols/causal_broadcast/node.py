@@ -76,7 +76,7 @@ class CausalNode:
         effects: list[Effect] = []
         while ready := next(filter(self._is_ready, self.held), None):
             self.held.remove(ready)
-            self._merge(ready)
+            self.vector[ready.sender] = ready.vector[ready.sender]
             effects.append(Note(ready.fields(), "broadcast.deliver"))
         return effects
 
@@ -94,9 +94,6 @@ class CausalNode:
     def _has_its_causes(self, message: Broadcast) -> bool:
         """Whether it has delivered all that the sender had delivered from the other members."""
         return all(count <= self.vector[member] for member, count in message.vector.items() if member != message.sender)
-
-    def _merge(self, message: Broadcast) -> None:
-        self.vector = {member: max(count, message.vector[member]) for member, count in self.vector.items()}
 
     def _think(self) -> list[Effect]:
         return [SetTimer("broadcast", self.random.randint(*THINK))] if self.left else []

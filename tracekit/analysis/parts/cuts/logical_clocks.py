@@ -83,7 +83,8 @@ def _depend_on_ends(window: Window, clocks: CountingClocks) -> Bool:
     at_shutdown = clocks.printed[~clocks.zero[clocks.printed]]
     doubtful = mask(window, at_shutdown)
     starts = fresh_starts(clocks)
-    doubtful[starts] = len(starts) and may_begin_runs(clocks, starts, window.final)
+    if len(starts) and may_begin_runs(clocks, starts, window.final):
+        doubtful[starts] = True
     if len(clocks.still) and (idle := may_be_printed(clocks.trace, clocks.timed, clocks.clock, clocks.zero)).any():
         doubtful |= idle & mask(window, clocks.judge().at)
     return doubtful

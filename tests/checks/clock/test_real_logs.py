@@ -1,0 +1,200 @@
+"""Clocks as real programs log them. Each allowance comes with the nearest bug, which must still be caught."""
+
+import json
+
+import pytest
+
+import tracekit
+from tests.analysis.parts.compare import compare, outcomes
+from tests.examples import recording
+from tracekit.execution import Execution, Options
+from tracekit.inputs.reading import read_trace
+from tracekit.registry import checks
+
+BOTH = ["clock.lamport", "clock.vector"]
+
+
+def stamped(*lines, names="abc"):
+    """Adds right timestamps. A line that ends in ``!`` keeps its clock, and one that ends in ``^`` resets it first."""
+    now, sent, out = {name: [0] * (len(names) + 1) for name in names}, {}, []
+    for line in lines:
+        name, kind = line.split()[:2]
+        message = line.partition("message=")[2].partition(" ")[0]
+        own = [0] * (len(names) + 1) if line.endswith("^") else now[name]
+        clock = list(map(max, own, sent[message] if kind == "receive" else own))
+        for component in () if line.endswith("!") else (names.index(name), -1):
+            clock[component] += 1
+        now[name] = clock
+        sent |= {message: clock} if kind == "send" else {}
+        hybrid = f"hlc.physical_ns=5 hlc.logical={clock[-1]}"
+        out.append(f"{line.rstrip('!^')} lamport={clock[-1]} vclock={json.dumps(clock[:-1])} {hybrid}")
+    return out
+
+
+def trace(lines):
+    return recording("\n".join(f"{line} index={index}" for index, line in enumerate(lines))).declaring(True, None)
+
+
+def result(check, lines):
+    return checks()[check].run(Execution(trace(lines)), Options())
+
+
+def verdict(check, lines):
+    return str(result(check, lines).verdict)
+
+
+def work(names="abc", times=4):
+    return [f"{name} internal work" for _ in range(times) for name in names]
+
+
+def ring(first, names="abc"):
+    """Each process sends a message to the next."""
+    lines = []
+    for number, (sender, receiver) in enumerate(zip(names, names[1:] + names[0], strict=True), first):
+        lines.append(f"{sender} send m message={number} peer={receiver}")
+        lines.append(f"{receiver} receive m message={number} peer={sender}")
+    return lines
+
+
+BUSY = [*work(), *ring(1), *ring(4), *ring(7)]
+
+
+def assert_parts_agree(lines):
+    """However a run is split, its clocks have the whole run's verdict or are UNKNOWN."""
+    for rows in (3, 5, 11):
+        pairs = compare(trace(lines), rows, 0, check=tuple(BOTH))
+        assert set(BOTH) <= {pair.check for pair in pairs}
+        outcomes(pairs)
+
+
+# Multicasts
+
+MULTICASTS = {
+    "another addressee": ("a send news message=21 peer=c !", "holds"),
+    "the same addressee": ("a send news message=21 peer=b !", "violated"),
+    "another name": ("a send reply message=21 peer=c !", "violated"),
+    "no addressee but another id": ("a send news message=21 !", "violated"),
+    "no addressee": ("a send news message=20 !", "unknown"),
+}
+
+
+def multicast(*further):
+    return stamped(*BUSY, "a send news message=20 peer=b", *further, *work())
+
+
+@pytest.mark.parametrize("check", [*BOTH, "clock.hybrid"])
+@pytest.mark.parametrize(("second", "expected"), MULTICASTS.values(), ids=MULTICASTS)
+def test_only_the_sends_of_a_multicast_may_share_a_tick(check, second, expected):
+    assert verdict(check, multicast(second)) == expected
+
+
+@pytest.mark.parametrize("check", BOTH)
+def test_a_second_multicast_must_tick(check):
+    again = ["a send news message=21 peer=c !", "a send news message=22 peer=b !"]
+    assert result(check, multicast(*again)).violations_total == 1
+
+
+# Lines that only print the clock
+
+STARTING = [f"{name} internal {step} !" for name in "abc" for step in ("starting", "listening")]
+STOPPING = [f"{name} internal stopping !" for name in "abc"]
+
+
+@pytest.mark.parametrize("check", BOTH)
+def test_lines_at_start_up_and_shutdown_need_not_tick(check):
+    assert verdict(check, stamped(*STARTING, *BUSY, *STOPPING)) == "holds"
+
+
+@pytest.mark.parametrize("check", BOTH)
+@pytest.mark.parametrize(
+    "lines", [[*BUSY, "a internal flush !", *work()], [*BUSY, "a internal work !"]], ids=["mid-run", "ticks elsewhere"]
+)
+def test_other_lines_must_tick(check, lines):
+    assert verdict(check, stamped(*STARTING, *lines, *STOPPING)) == "violated"
+
+
+# Several runs in one log
+
+
+def second_run(names="abc"):
+    return [*(f"{name} internal work ^" for name in names), *ring(11), *ring(14)]
+
+
+@pytest.mark.parametrize("check", BOTH)
+def test_runs_are_checked_separately_if_every_process_starts_again(check):
+    both_runs = result(check, stamped(*BUSY, *second_run()))
+    assert str(both_runs.verdict) == "holds"
+    assert both_runs.examined == {"events": len(BUSY) + len(second_run())}
+    assert any("2 runs, checked separately" in sentence for sentence in both_runs.rests_on)
+
+
+NO_NEW_RUN = {
+    "one process goes on": [*BUSY, *second_run("ab")],
+    "a crash is recorded": [*BUSY, "a crash", *second_run()],
+    "the runs overlap": [*BUSY, "a internal work ^", *work("bc"), *second_run("bc")],
+    "a message crosses": [*BUSY, "a send m message=30 peer=b", *second_run(), "b receive m message=30 peer=a"],
+    "the second run has a bug": [*BUSY, *second_run(), *work(), "a internal work !", *work()],
+    "the first run has a bug": [*BUSY, "a internal work !", *work(), *second_run()],
+}
+
+
+@pytest.mark.parametrize("check", BOTH)
+@pytest.mark.parametrize("lines", NO_NEW_RUN.values(), ids=NO_NEW_RUN)
+def test_a_new_run_excuses_nothing_else(check, lines):
+    assert verdict(check, stamped(*lines)) == "violated"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "lines",
+    [
+        *(multicast(second) for second, _ in MULTICASTS.values()),
+        multicast("a send news message=21 peer=c !", *work("b"), "a send news message=22 peer=b !"),
+        stamped(*STARTING, *BUSY, *STOPPING),
+        stamped(*STARTING, *BUSY, "a internal flush !", *work(), *STOPPING),
+        stamped(*BUSY, "a internal work !"),
+        stamped(*BUSY, *second_run()),
+        *(stamped(*lines) for lines in NO_NEW_RUN.values()),
+    ],
+)
+def test_split_runs_agree(lines):
+    assert_parts_agree(lines)
+
+
+# Lines that threads have swapped
+
+
+def write_log(tmp_path, own_components, **more):
+    """Writes a log in which b receives a's only message at its third tick."""
+    events = [{"process": "a", "kind": "send", "message": 1, "peer": "b", "vclock": {"a": 1}}]
+    for line, own in enumerate(own_components):
+        kind = {"kind": "receive", "message": 1, "peer": "a"} if own == 3 else {"kind": "internal"}
+        numbered = {name: line + first for name, first in more.items()}
+        events.append({"process": "b", **kind, "vclock": {"a": int(own >= 3), "b": own}, **numbered})
+    events[0] |= dict.fromkeys(more, 0)
+    path = tmp_path / "run.jsonl"
+    path.write_text("".join(json.dumps(event) + "\n" for event in events))
+    return path
+
+
+def test_vector_clocks_outrank_the_order_of_lines(tmp_path):
+    path = write_log(tmp_path, [1, 3, 2, 4, 5])
+    assert tracekit.analyze(path).exit_code == 0
+    assert any("2 lines put in the order of their vector clocks" in one for one in read_trace(path).inferred)
+
+
+@pytest.mark.parametrize("numbered", [{"seq": 0}, {"index": 1}])
+def test_a_recorded_order_outranks_vector_clocks(tmp_path, numbered):
+    assert tracekit.analyze(write_log(tmp_path, [1, 3, 2, 4, 5], **numbered)).exit_code == 1
+
+
+@pytest.mark.parametrize("own_components", [[1, 2, 3, 40, 5, 6], [1, 2, 3, 4, 2, 6], [1, 2, 3, 4, 1, 2]])
+def test_a_wrong_own_component_is_not_sorted_away(tmp_path, own_components):
+    assert tracekit.analyze(write_log(tmp_path, own_components)).exit_code == 1
+
+
+def test_lines_stay_in_their_order_unless_sorting_makes_every_vector_right(tmp_path):
+    path = write_log(tmp_path, [1, 3, 2, 4, 5])
+    path.write_text(path.read_text().replace('{"a": 1, "b": 5}', '{"a": 0, "b": 5}'))
+    assert tracekit.analyze(path).exit_code == 1
+    assert not any("vector clocks" in sentence for sentence in read_trace(path).inferred)
