@@ -24,7 +24,6 @@ BROADCAST, CHANNEL = "broadcast.causal-order", "channel.causal-order"
 SEEDS = st.integers(0, 2**32)
 MUTANTS = ["deliver-on-arrival", "fifo-only", "skips-ahead", "off-by-one", "stale-stamp"]
 REPLY_FIRST = [
-      # fmt: skip
     ("a", "send", "q"),
     ("b", "deliver", "q"),
     ("b", "send", "r"),
