@@ -34,6 +34,17 @@ FIELDS = (
         "The Raft group (region, range, shard) that the event is about. Each group is checked separately. If no event "
         "has it, there is one group. A start or crash without it applies to all groups of the process.",
     ),
+    Field(
+        "raft.cluster",
+        Type.TEXT_OR_INT,
+        "The id of the process's cluster. Record it at least once after each start. Clusters are checked separately.",
+    ),
+    Field(
+        "raft.members",
+        Type.TEXT,
+        "Servers of the process's cluster, separated by commas or spaces. Unlike raft.voters, it only tells clusters "
+        "apart.",
+    ),
     Field("raft.commit", Type.INT, "Commit index after the event."),
     Field("raft.last_index", Type.INT, "Index of the last entry of the log after the event, or 0 if the log is empty."),
     Field("raft.last_term", Type.INT, "Term of the last entry of the log after the event."),
@@ -124,8 +135,8 @@ FIELDS = (
 EVENTS = {
     "raft.init": "The process starts with the log, term and vote that the event records.",
     "raft.bootstrap": (
-        "The process deliberately starts without any state. If it reaches a term that it had been in before, the two "
-        "visits are checked separately."
+        "The process deliberately starts without any state, so its term and log may start over. If all servers do, "
+        "they are a new cluster."
     ),
     "raft.restart": "The process restarts from its persisted state (kind restart).",
     "raft.crash": "The process stops (kind crash).",

@@ -20,6 +20,7 @@ import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by
 from tracekit.checks.raft.groups import GROUP, Group, groups_of
+from tracekit.checks.raft.lives import CLUSTER, MEMBERS
 from tracekit.checks.raft.state import MESSAGES
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.facts import expand_ranges
@@ -89,11 +90,11 @@ class Batches:
 
     They are not `transient`, because the checks of timing need them after the rules of Raft.
 
-    groups: see `groups_of`. If there are none, there are no batches either.
+    groups: by default those of `groups_of`. If there are none, there are no batches either.
     """
 
-    def __init__(self, execution: Execution) -> None:
-        self.groups = execution.derive(groups_of)
+    def __init__(self, execution: Execution, groups: list[Group] | None = None) -> None:
+        self.groups = execution.derive(groups_of) if groups is None else groups
         self._batches = sorted(_first_batches(execution, self.groups)) if self.groups else []
 
     def map(self, function: Callable[[Batch], T]) -> list[tuple[Batch, T]]:
@@ -174,7 +175,7 @@ def _sorts_of_events(trace: Trace) -> Iterator[Bool]:
 
 def _fields_of_rules(trace: Trace) -> dict[str, AnyColumn]:
     names = [name for name in trace.columns if name in SHARED_FIELDS or name.startswith("raft.")]
-    return {name: trace.columns[name] for name in names if name != GROUP}
+    return {name: trace.columns[name] for name in names if name not in (GROUP, CLUSTER, MEMBERS)}
 
 
 def _has_text(trace: Trace, field: str, is_wanted: Callable[[str], bool]) -> Bool:

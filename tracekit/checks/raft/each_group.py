@@ -6,7 +6,7 @@ Whatever has to be put into words, a violation or a new reason, comes from the v
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import wraps
 
@@ -15,27 +15,39 @@ import numpy as np
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.statements import Assumed, Statement, Why, code_of
 from tracekit.checks.raft.batches import Batch, Batches
-from tracekit.checks.raft.groups import Group, event_without_group, has_only_elections
+from tracekit.checks.raft.groups import (
+    Group,
+    clusters_of,
+    event_without_group,
+    has_only_elections,
+    possible_clusters_of,
+    set_wipes_apart,
+)
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.facts import Groups
 from tracekit.checks.rules.rule import Finding
 from tracekit.checks.rules.sections import SectionsDiffer
+from tracekit.execution import Execution
 from tracekit.results import Violation
 
 WIPED = Statement(
     Assumed.READER, "a server that restarts without its state was reset on purpose, so its terms start over (assumed)"
 )
+NAME_CLUSTERS = "Analyze each cluster's logs separately, or record the cluster of each server (raft.cluster)."
 
 Findings = Sequence[tuple[Batch, Finding]]
 """What a rule found in each batch, in the order of their first groups."""
 
 
-def in_each_group(judge: Callable[[Raft], Finding], needs_logs: bool) -> Callable[[Raft], Finding]:
-    """Makes a rule about one group a rule about all groups of a run."""
+def in_each_group(
+    judge: Callable[[Raft], Finding], needs_logs: bool, *, spans_wipes: bool = False
+) -> Callable[[Raft], Finding]:
+    """Makes a rule about one group a rule about all groups and clusters of a run.
 
-    @wraps(judge)
-    def judge_all(whole: Raft) -> Finding:
-        batches = whole.execution.derive(Batches)
+    spans_wipes: whether a server is still bound by what it did before it was wiped.
+    """
+
+    def judge_groups(whole: Raft, batches: Batches) -> Finding:
         if not batches.groups:
             return judge(whole)
         if needs_logs and has_only_elections(whole.trace):
@@ -43,7 +55,35 @@ def in_each_group(judge: Callable[[Raft], Finding], needs_logs: bool) -> Callabl
             return _combine(whole, batches.groups[:1], [(first, judge(first.raft))])
         return _combine(whole, batches.groups, _judge_batches(batches, judge))
 
+    @wraps(judge)
+    def judge_all(whole: Raft) -> Finding:
+        execution = whole.execution
+        finding = judge_groups(whole, execution.derive(_whole_clusters if spans_wipes else Batches))
+        if not len(finding.broken) or not (possible := execution.derive(possible_clusters_of)):
+            return finding
+        groups = possible if spans_wipes else set_wipes_apart(whole.trace, possible)
+        if_several = judge_groups(whole, Batches(execution, groups))
+        return if_several if len(if_several.broken) else _withdraw(finding, possible)
+
     return judge_all
+
+
+def _whole_clusters(execution: Execution) -> Batches:
+    batches = execution.derive(Batches)
+    has_wipes = any(group.is_wiped for group in batches.groups)
+    return Batches(execution, execution.derive(clusters_of)) if has_wipes else batches
+
+
+def _withdraw(finding: Finding, clusters: Sequence[Group]) -> Finding:
+    """Makes a suspect of a violation that disappears if a weak sign of several clusters is true."""
+    assert finding.describe is not None, "a finding with broken cases describes them"
+    suspected = finding.describe(finding.broken[0])
+    group = suspected.facts.get("group", "")
+    own_first = sorted(clusters, key=lambda cluster: cluster.name != group)
+    sign = next(sign for cluster in own_first for sign in cluster.signs if sign.doubt)
+    caveat = f"But these may be different clusters: {sign.evidence}, though {sign.doubt}. {NAME_CLUSTERS}"
+    why = Statement(Why.AMBIGUOUS, caveat).after_finding(suspected.summary)
+    return replace(finding, broken=(), reasons=(*finding.reasons, why), suspected=(suspected,))
 
 
 def _judge_batches(batches: Batches, judge: Callable[[Raft], Finding]) -> Findings:
@@ -87,7 +127,7 @@ def _combine(whole: Raft, groups: Sequence[Group], findings: Findings) -> Findin
         why=why,
         reasons=_first_reasons(alone, examined),
         doubt=whole.execution.derive(event_without_group) or doubt,
-        rests_on=(*_assumptions(findings), *([WIPED] if any(group.is_wiped for group in groups) else [])),
+        rests_on=(*_assumptions(findings), *_explain_split(groups)),
         method=findings[0][1].method,
         unit=findings[0][1].unit,
     )
@@ -97,10 +137,19 @@ def _describe(case: tuple[Group, Finding, object]) -> Violation:
     group, finding, broken = case
     assert finding.describe is not None, "a finding with broken cases describes them"
     violation = finding.describe(broken)
-    if not group.name:
+    if not group.title:
         return violation
-    summary = f"In group {group.name}: {violation.summary}"
-    return replace(violation, summary=summary, facts={**violation.facts, "group": group.name})
+    names = {fact: name for fact, name in (("group", group.name), ("cluster", group.cluster)) if name}
+    return replace(violation, summary=f"In {group.title}: {violation.summary}", facts={**violation.facts, **names})
+
+
+def _explain_split(groups: Sequence[Group]) -> Iterator[Statement]:
+    """Says why some events were not compared."""
+    signs = {group.name: group.signs for group in groups}
+    for evidence in dict.fromkeys(sign.evidence for own in signs.values() for sign in own if not sign.doubt):
+        yield Statement(Assumed.MEMBERS, f"the log has several clusters, which are checked separately ({evidence})")
+    if any(group.is_wiped for group in groups):
+        yield WIPED
 
 
 def _undecided(whole: Raft, findings: Findings) -> tuple[Int64, Statement | None]:
@@ -120,7 +169,7 @@ def _first_reasons(alone: Sequence[tuple[Group, Finding]], examined: int) -> tup
     for group, finding in alone:
         for reason in finding.reasons:
             if not (examined and code_of(reason) is Why.NOTHING_EXAMINED):
-                named = reason.reworded(f"in group {group.name}, {reason}") if group.name else reason
+                named = reason.reworded(f"in {group.title}, {reason}") if group.title else reason
                 reasons.setdefault(code_of(reason), named)
     return tuple(reasons.values())
 

@@ -1,51 +1,132 @@
-"""Several Raft groups in one trace. Each has its own terms, votes and log, so every rule judges it on its own."""
+"""Several Raft groups or clusters in one trace. Each has its own terms, votes and log, so rules judge it on its own."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
+from tracekit.checks.raft.clusters import Cluster, Sign, find_clusters
+from tracekit.checks.raft.hints import may_have_clusters, records_signs
+from tracekit.checks.raft.lives import BOOTSTRAP, CLUSTER, MEMBERS, having, lives_of, terms_of, times_of
 from tracekit.checks.raft.state import STATE
 from tracekit.execution import Execution, transient
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-GROUP, BOOTSTRAP = "raft.group", "raft.bootstrap"
-OF_ELECTIONS = {GROUP, "raft.term", "raft.role", "raft.vote", "raft.leader", "raft.message_term", "raft.message_reject"}
+GROUP = "raft.group"
+OF_ELECTIONS = {
+    GROUP, CLUSTER, MEMBERS, "raft.term", "raft.role", "raft.vote", "raft.leader", "raft.message_term",
+    "raft.message_reject",
+}  # fmt: skip
 """The fields that say nothing about logs."""
 
 
 @immutable
 class Group:
-    """One group, or what it did after its servers were wiped.
+    """One cluster of one group, or what its wiped servers did before they caught up.
 
     Attributes
     ----------
     name: empty if the run has only one group.
     rows: its rows in the run's trace, ascending.
+    cluster: its cluster id, if it has one and the group has other clusters.
+    signs: what tells the clusters of its group apart.
     """
 
     name: str
     is_wiped: bool
     rows: Int64
+    cluster: str = ""
+    signs: Sequence[Sign] = ()
+
+    @property
+    def title(self) -> str:
+        """What messages call it, such as ``group 7``; empty if it needs no name."""
+        names = (f"group {self.name}" if self.name else "", f"cluster {self.cluster}" if self.cluster else "")
+        return " of ".join(filter(None, names))
+
+
+@transient
+def clusters_of(execution: Execution) -> list[Group]:
+    """The clusters of all groups, or none if there are fewer than two. A server's starts belong to all its groups."""
+    if GROUP not in execution.trace and not records_signs(execution.trace):
+        return []
+    return _unless_alone(_find_all_clusters(execution.trace, trust_weak=False))
 
 
 @transient
 def groups_of(execution: Execution) -> list[Group]:
-    """The groups of a run, or none if it has fewer than two. A server's starts and crashes belong to all its groups."""
-    trace = execution.trace
-    if GROUP not in trace and BOOTSTRAP not in trace.names:
-        return []
-    groups = [
-        Group(name, number > 0, some)
-        for name, rows in _rows_by_group(trace)
-        for number, some in enumerate(_rows_by_generation(execution, rows))
-    ]
+    """Like `clusters_of`, but what a wiped server does in terms that it had been through is a group of its own."""
+    return set_wipes_apart(execution.trace, execution.derive(clusters_of))
+
+
+@transient
+def possible_clusters_of(execution: Execution) -> list[Group]:
+    """Like `clusters_of`, if the weak signs are true too. It is empty if there is no weak sign."""
+    clusters = _find_all_clusters(execution.trace, trust_weak=True)
+    return clusters if any(sign.doubt for cluster in clusters for sign in cluster.signs) else []
+
+
+def _unless_alone(groups: list[Group]) -> list[Group]:
     return groups if len(groups) > 1 else []
+
+
+def _find_all_clusters(trace: Trace, *, trust_weak: bool) -> list[Group]:
+    groups = [Group(name, False, rows) for name, rows in _rows_by_group(trace)]
+    hinted = may_have_clusters(trace, [group.rows for group in groups], weakly=trust_weak)
+    if not hinted.any():
+        return groups
+    # The columns are read once, since reading a packed one takes as long for a few rows as for all.
+    selected = trace.select(np.concatenate([groups[number].rows for number in np.flatnonzero(hinted)]))
+    clusters, begin = [], 0
+    for group, is_hinted in zip(groups, hinted.tolist(), strict=True):
+        if is_hinted:
+            clusters += _split_group(selected.select(slice(begin, begin + len(group.rows))), group, trust_weak)
+            begin += len(group.rows)
+        else:
+            clusters.append(group)
+    return clusters
+
+
+def _split_group(trace: Trace, group: Group, trust_weak: bool) -> list[Group]:
+    """The clusters of a group. `trace` has only its rows."""
+    clusters, signs = find_clusters(trace, lives_of(trace), trust_weak=trust_weak)
+    if len(clusters) < 2:
+        return [group]
+    number = _number_rows(trace, clusters)
+    ids = [" and ".join(dict.fromkeys(life.cluster for life in cluster if life.cluster)) for cluster in clusters]
+    if len(set(ids)) == 1:
+        ids = [""] * len(ids)
+    order = order_by(number)
+    rows = np.split(group.rows[order], np.searchsorted(number[order], np.arange(1, len(clusters))))
+    return [replace(group, rows=own, cluster=name, signs=signs) for own, name in zip(rows, ids, strict=True)]
+
+
+def _number_rows(trace: Trace, clusters: Sequence[Cluster]) -> Int64:
+    """The cluster of each row.
+
+    A client's or an observer's row goes to the cluster that began last before it. If it names a leader, it goes to the
+    last of those that have this server.
+    """
+    time, leaders = times_of(trace), trace.get("raft.leader")
+    births = [min(life.born for life in cluster) for cluster in clusters]
+    by_time, by_leader = np.zeros(len(trace), np.int64), np.full(len(trace), -1)
+    for number in np.argsort(births, kind="stable").tolist():
+        has_begun = time >= births[number]
+        by_time[has_begun] = number
+        if leaders is not None and leaders.texts is not None:
+            codes = [leaders.code(name) for life in clusters[number] for name in life.names]
+            names_it = leaders.present & isin(leaders.values, codes)
+            by_leader[names_it & (has_begun | (by_leader < 0))] = number
+    numbers = np.where(by_leader >= 0, by_leader, by_time)
+    for number, cluster in enumerate(clusters):
+        numbers[np.concatenate([life.rows for life in cluster])] = number
+    return numbers
 
 
 def _rows_by_group(trace: Trace) -> Iterator[tuple[str, Int64]]:
@@ -72,20 +153,29 @@ def _has_several_groups(trace: Trace) -> bool:
     return column is not None and bool(np.diff(column.values[column.present]).any())
 
 
-def _rows_by_generation(execution: Execution, rows: Int64) -> list[Int64]:
-    """Splits a group's rows where processes start again without their state.
+def set_wipes_apart(trace: Trace, clusters: list[Group]) -> list[Group]:
+    """Splits each cluster where servers start again without their state, so that their terms and logs may start over.
 
-    If all of them do, that is a new cluster. Otherwise a process is back in the old one once it reaches its old term.
+    clusters: as `clusters_of` returns them.
     """
-    trace, terms = execution.trace, execution.trace.get("raft.term")
     if BOOTSTRAP not in trace.names:
+        return clusters
+    is_wipe, term = trace.named(BOOTSTRAP), terms_of(trace)
+    groups = [
+        replace(cluster, is_wiped=number > 0, rows=rows)
+        for cluster in clusters or [Group("", False, np.arange(len(trace)))]
+        for number, rows in enumerate(_rows_by_generation(trace, cluster.rows, is_wipe, term))
+    ]
+    return _unless_alone(groups)
+
+
+def _rows_by_generation(trace: Trace, rows: Int64, is_wipe: Bool, term: Int64) -> list[Int64]:
+    """A wiped server is back with the others once it reaches its old term, unless all of them are wiped."""
+    if not is_wipe[rows].any():
         return [rows]
-    is_wipe = execution.derive(_wipes)[rows]
-    if terms is None or terms.texts is not None or not is_wipe.any():
-        return [rows]
-    order = order_by(trace.process[rows], trace.seq[rows])
-    rows, is_wipe, process = rows[order], is_wipe[order], trace.process[rows[order]]
-    term, generation = np.where(terms.has(rows), terms.values[rows], -1), np.zeros(len(rows), np.int64)
+    rows = rows[order_by(trace.process[rows], trace.seq[rows])]
+    is_wipe, process, term = is_wipe[rows], trace.process[rows], term[rows]
+    generation = np.zeros(len(rows), np.int64)
     spans = [(at, *np.searchsorted(process, [process[at], process[at] + 1])) for at in np.flatnonzero(is_wipe).tolist()]
     spans = [(at, begin, end) for at, begin, end in spans if term[begin:at].max(initial=0) > 0]
     everyone = isin(process[term > 0], [process[at] for at, _, _ in spans]).all()
@@ -95,19 +185,9 @@ def _rows_by_generation(execution: Execution, rows: Int64) -> list[Int64]:
     return [np.sort(rows[generation == number]) for number in unique(generation)]
 
 
-def _wipes(execution: Execution) -> Bool:
-    return execution.trace.named(BOOTSTRAP)
-
-
-def _has_state(trace: Trace) -> Bool:
-    recorded = [trace.columns[name].present for name in STATE if name in trace]
-    has_state: Bool = np.logical_or.reduce([np.zeros(len(trace), np.bool_), *recorded])
-    return has_state
-
-
 def _concerns_server(trace: Trace) -> Bool:
     stops = trace.is_kind(Kind.CRASH, Kind.RESTART, Kind.FAULT) | trace.named("raft.init", "raft.restart", "raft.crash")
-    return stops & ~_has_state(trace)
+    return (stops | having(trace, (CLUSTER,))) & ~having(trace, STATE)
 
 
 def has_only_elections(trace: Trace) -> bool:
@@ -120,7 +200,7 @@ def event_without_group(execution: Execution) -> Statement | None:
     trace = execution.trace
     if not _has_several_groups(trace):
         return None
-    of_raft = _has_state(trace) | trace.named(*(name for name in trace.names if name.startswith("raft.")))
+    of_raft = having(trace, STATE) | trace.named(*(name for name in trace.names if name.startswith("raft.")))
     for row in np.flatnonzero(of_raft & ~trace.columns[GROUP].present & ~_concerns_server(trace))[:1].tolist():
         return Statement(Why.FIELD_MISSING, f"{GROUP} is missing at {trace.event(row)}")
     return None

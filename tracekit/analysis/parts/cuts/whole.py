@@ -8,6 +8,7 @@ from __future__ import annotations
 from tracekit.analysis.parts.cut import Cut
 from tracekit.analysis.parts.cuts.choosing import columns, having, of_domain, stops
 from tracekit.base.arrays import Bool
+from tracekit.checks.raft.lives import CLUSTER, CONFIGURATIONS
 from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -18,8 +19,9 @@ ELECTION_EVENTS = (
     "raft.become_candidate", "raft.become_pre_candidate", "raft.become_follower", "raft.init", "raft.bootstrap",
 )  # fmt: skip
 _of_elections = columns(
-    *ROLE_FIELDS, "raft.group", "raft.message_*", "paxos.ballot", "pbft.view", "zab.epoch", "lock.*", "fault.process"
-)
+    *ROLE_FIELDS, "raft.group", CLUSTER, *CONFIGURATIONS, "raft.message_*", "paxos.ballot", "pbft.view", "zab.epoch",
+    "lock.*", "fault.process",
+)  # fmt: skip
 
 
 def _records_crashes(sample: Execution) -> bool:
@@ -28,8 +30,9 @@ def _records_crashes(sample: Execution) -> bool:
 
 
 def _without_traffic(piece: Trace) -> Bool:
-    """The rows that show a role, a vote, the end of a log or a fault."""
+    """The rows that show a role, a vote, the cluster, the end of a log or a fault."""
     has_state = having(piece, "raft.term", "raft.role", "raft.vote", "raft.leader", "raft.last_index")
+    has_state |= having(piece, CLUSTER, *CONFIGURATIONS)
     return has_state | piece.named(*ELECTION_EVENTS) | stops(piece) | piece.is_kind(Kind.FAULT)
 
 

@@ -18,7 +18,9 @@ from tracekit.analysis.parts.cuts.raft.handover import Handover
 from tracekit.analysis.parts.cuts.raft.logs import hand_on_logs
 from tracekit.analysis.parts.cuts.raft.messages import hand_on_messages
 from tracekit.base.arrays import Bool, isin
-from tracekit.checks.raft.groups import BOOTSTRAP, GROUP, groups_of
+from tracekit.checks.raft.groups import GROUP, groups_of
+from tracekit.checks.raft.hints import may_have_clusters
+from tracekit.checks.raft.lives import BOOTSTRAP, CLUSTER, MEMBERS
 from tracekit.checks.raft.state import CARRY_ENTRIES, STATE
 from tracekit.checks.raft.view import Raft
 from tracekit.execution import Execution
@@ -53,7 +55,11 @@ def _ignores_vector_clocks(sample: Execution) -> bool:
 
 
 def _is_one_group(sample: Execution) -> bool:
-    return not sample.derive(groups_of)
+    """A sign of several clusters may be spread over the run, so only a run that cannot have one is cut."""
+    trace = sample.trace
+    if CLUSTER in trace or MEMBERS in trace or BOOTSTRAP in trace.names or sample.derive(groups_of):
+        return False
+    return not may_have_clusters(trace, [np.arange(len(trace))], weakly=True).any()
 
 
 def _fits_windows(sample: Execution) -> bool:
@@ -77,13 +83,9 @@ def _carry(window: Window) -> Carry:
 # By index
 
 
-def _never_starts_anew(sample: Execution) -> bool:
-    return _is_one_group(sample) and BOOTSTRAP not in sample.trace.names
-
-
 def _compares_applied(sample: Execution) -> bool:
     """Otherwise the rule compares committed entries, which takes the logs."""
-    return _never_starts_anew(sample) and sample.derive(Raft).appliers > 1
+    return _is_one_group(sample) and sample.derive(Raft).appliers > 1
 
 
 def _index_columns(sample: Trace) -> set[str]:
@@ -128,7 +130,7 @@ CUTS = (
     ),
     ByColumn(
         "by log index", ("raft.snapshot-safety",), lambda piece: having(piece, APPLIED, SNAPSHOT), _index_columns,
-        _never_starts_anew, proves=False, label=_label_by_index,
+        _is_one_group, proves=False, label=_label_by_index,
     ),
     Cut(
         "in one part, using only the servers' changes", ("raft.configuration-*",), _without_heartbeats,

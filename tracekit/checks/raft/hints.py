@@ -1,0 +1,75 @@
+"""Finds, for all Raft groups at once, the few that may have a sign of several clusters. Only those are cut into lives."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, factorize
+from tracekit.checks.raft.clusters import LONG_PAUSE_NS
+from tracekit.checks.raft.lives import (
+    BOOTSTRAP,
+    CLUSTER,
+    CONFIGURATIONS,
+    NEVER,
+    stops_of,
+    strings_by_owner,
+    terms_of,
+    times_of,
+)
+from tracekit.trace.trace import Trace
+
+FIELDS = (CLUSTER, *CONFIGURATIONS, "name", "raft.term", "true_time_ns", "time_ns", "index")
+
+
+def records_signs(trace: Trace) -> bool:
+    """Whether a trace has the fields or events that a strong sign needs."""
+    return BOOTSTRAP in trace.names or any(field in trace for field in (CLUSTER, *CONFIGURATIONS))
+
+
+def may_have_clusters(trace: Trace, groups: Sequence[Int64], *, weakly: bool) -> Bool:
+    """Which groups may have a strong sign, or with `weakly` any sign. `groups` has the rows of each. O(n)."""
+    hinted = np.zeros(len(groups), np.bool_)
+    if not weakly and not records_signs(trace):
+        return hinted
+    if len(groups) > 1:
+        fields = {name: column for name, column in trace.columns.items() if name in FIELDS}
+        trace = replace(trace, columns=fields).select(np.concatenate(groups))
+    group = np.repeat(np.arange(len(groups)), [len(rows) for rows in groups])
+    hinted[[number for number, ids in strings_by_owner(trace, group, (CLUSTER,)).items() if len(ids) > 1]] = True
+    hinted[_lack_common_member(trace, group)] = True
+    if weakly or BOOTSTRAP in trace.names:
+        hinted[group[_fresh_starts(trace, group, weakly=weakly)]] = True
+    return hinted
+
+
+def _lack_common_member(trace: Trace, group: Int64) -> list[int]:
+    """The groups in which no server is listed by all that record a configuration."""
+    width = len(trace.processes)
+    lists = defaultdict(list)
+    for server, members in strings_by_owner(trace, group * width + trace.process, CONFIGURATIONS).items():
+        lists[server // width].append(members | {trace.processes[server % width]})
+    return [number for number, own in lists.items() if not set.intersection(*own)]
+
+
+def _fresh_starts(trace: Trace, group: Int64, *, weakly: bool) -> Bool:
+    """The rows at which a server starts empty after it has been in a term, or `weakly` long after others have."""
+    term, is_bootstrap = terms_of(trace), trace.named(BOOTSTRAP)
+    server = factorize(group * len(trace.processes) + trace.process)[1]
+    had_state = trace.seq > _earliest(server, trace.seq, term > 0)
+    if not weakly:
+        return is_bootstrap & had_state
+    never_stops = _earliest(server, trace.seq, stops_of(trace)) == NEVER
+    time = times_of(trace)
+    is_late = time - LONG_PAUSE_NS >= _earliest(group, time, time >= 0)
+    return (is_bootstrap & (had_state | is_late)) | ((term == 0) & had_state & never_stops)
+
+
+def _earliest(owner: Int64, when: Int64, chosen: Bool) -> Int64:
+    """For each row, when its owner has its first chosen row; `NEVER` if it has none."""
+    first = np.full(int(owner.max(initial=0)) + 1, NEVER)
+    np.minimum.at(first, owner[chosen], when[chosen])
+    return first[owner]

@@ -1,0 +1,236 @@
+"""Cuts the events of each Raft server into *lives*: a new one begins where it loses its state or changes its cluster id.
+
+A life never spans two clusters, so `clusters` has only to sort whole lives.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import replace
+from itertools import pairwise
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.checks.raft.hearsay import NO_LEADER
+from tracekit.checks.raft.state import MESSAGES, ROLE_EVENTS
+from tracekit.trace.columns import Column, ListColumn
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+CLUSTER, MEMBERS, BOOTSTRAP = "raft.cluster", "raft.members", "raft.bootstrap"
+CONFIGURATIONS = (MEMBERS, "raft.voters", "raft.voters_outgoing", "raft.entry_configurations")
+LISTS_IN_STRINGS = (MEMBERS, "raft.entry_configurations")
+OF_SERVERS = (CLUSTER, *CONFIGURATIONS, "raft.role", "raft.vote", "raft.commit", "raft.log_from", "raft.apply_index")
+"""A process without any of these only observes the servers, as the controller of Kafka does."""
+NEVER = np.iinfo(np.int64).max
+
+
+@immutable
+class Life:
+    """What one server did between two fresh starts. Times are those of `times_of`.
+
+    Attributes
+    ----------
+    rows: its rows, in program order.
+    cluster: its cluster id; empty if it records none.
+    late_from: the server's previous id, if these events may be stragglers from that cluster. Otherwise empty.
+    starts_empty: whether it begins in term 0, or with `BOOTSTRAP`. is_bootstrapped: whether it is the latter.
+    members: the servers in its configurations.
+    contacts: the servers that it votes for, follows or exchanges messages with.
+    first_term, last_term: the first and the last term above 0; 0 if it has none.
+    born: the time of its first event.
+    since, until: the times of its first and last event in a term above 0.
+    knows_leader_at: the first time at which it leads or names a leader; `NEVER` if it does not.
+    """
+
+    server: str
+    rows: Int64
+    cluster: str
+    late_from: str
+    starts_empty: bool
+    is_bootstrapped: bool
+    members: frozenset[str]
+    contacts: frozenset[str]
+    first_term: int
+    last_term: int
+    born: int
+    since: int
+    until: int
+    knows_leader_at: int
+
+    @property
+    def names(self) -> frozenset[str]:
+        """The server itself, and all that it mentions."""
+        return self.members | self.contacts | {self.server}
+
+
+def clock_of(trace: Trace) -> str:
+    """The column that orders the events of different servers; empty if there is none."""
+    has_term = terms_of(trace) > 0
+    clocks = (name for name in ("true_time_ns", "time_ns", "index") if name in trace)
+    return next((name for name in clocks if trace.columns[name].present[has_term].all()), "")
+
+
+def times_of(trace: Trace) -> Int64:
+    """The time of each row by that clock; -1 if it has none."""
+    return _numbers(trace, clock_of(trace))
+
+
+def terms_of(trace: Trace) -> Int64:
+    """The term that each row records; -1 if it has none."""
+    return _numbers(trace, "raft.term")
+
+
+def _numbers(trace: Trace, field: str) -> Int64:
+    column = trace.get(field)
+    if column is None or column.texts is not None:
+        return np.full(len(trace), -1)
+    return np.where(column.present, column.values, -1)
+
+
+def having(trace: Trace, fields: Collection[str]) -> Bool:
+    """Which rows have one of some fields."""
+    recorded = [trace.columns[name].present for name in fields if name in trace]
+    has_one: Bool = np.logical_or.reduce([np.zeros(len(trace), np.bool_), *recorded])
+    return has_one
+
+
+def stops_of(trace: Trace) -> Bool:
+    """The crashes and restarts."""
+    return trace.is_kind(Kind.CRASH, Kind.RESTART) | trace.named("raft.restart", "raft.crash")
+
+
+def strings_by_owner(trace: Trace, owner: Int64, fields: Collection[str]) -> Mapping[int, set[str]]:
+    """The names that the rows of each owner have in some fields. `owner` has a code for each row, or -1."""
+    strings: dict[int, set[str]] = defaultdict(set)
+    for field in fields:
+        for code, text in _distinct_cells(trace, owner, field):
+            strings[code].update(re.findall(r"[^\s,/\[\]]+", text) if field in LISTS_IN_STRINGS else [text])
+    return strings
+
+
+def _distinct_cells(trace: Trace, owner: Int64, field: str) -> Iterator[tuple[int, str]]:
+    cells = trace.columns.get(field)
+    if isinstance(cells, ListColumn):
+        owner, cells = np.repeat(owner, np.diff(cells.offsets)), cells.items
+    if not isinstance(cells, Column):
+        return
+    at = np.flatnonzero(cells.present & (owner >= 0))
+    values, codes = factorize(cells.values[at])
+    texts = values.tolist() if cells.texts is None else cells.texts.take(values).to_pylist()
+    for pair in unique(owner[at].astype(np.int64) * len(texts) + codes).tolist():
+        if text := str(texts[pair % len(texts)]):
+            yield pair // len(texts), text
+
+
+def lives_of(trace: Trace) -> list[Life]:
+    """The lives of the servers of one group, each server's in order. O(n log n)."""
+    term, time = terms_of(trace), times_of(trace)
+    is_bootstrap = trace.named(BOOTSTRAP)
+    spans = list(_cut_servers(trace, term, is_bootstrap))
+    owner = np.full(len(trace), -1)
+    for number, rows in enumerate(spans):
+        owner[rows] = number
+    ids = strings_by_owner(trace, owner, (CLUSTER,))
+    members = strings_by_owner(trace, owner, CONFIGURATIONS)
+    named = strings_by_owner(trace, owner, ("raft.vote", "raft.leader"))
+    peers = strings_by_owner(trace, np.where(trace.named(*MESSAGES), owner, -1), ("peer",))
+    knows_leader = _knows_leader(trace)
+
+    def describe(number: int, rows: Int64) -> Life:
+        active = rows[term[rows] > 0]
+        opening = rows[: np.argmax(term[rows] > 0) + 1] if len(active) else rows
+        is_bootstrapped = bool(is_bootstrap[opening].any())
+        contacts = (name for name in named[number] | peers[number] if _is_server(trace, name))
+        timed = time[rows][time[rows] >= 0]
+        born = int(timed[0]) if len(timed) else -1
+        return Life(
+            server=trace.processes[trace.process[rows[0]]],
+            rows=rows,
+            cluster=min(ids[number], default=""),
+            late_from="",
+            starts_empty=is_bootstrapped or bool((term[opening] == 0).any()),
+            is_bootstrapped=is_bootstrapped,
+            members=frozenset(members[number]),
+            contacts=frozenset(contacts),
+            first_term=int(term[active[0]]) if len(active) else 0,
+            last_term=int(term[active[-1]]) if len(active) else 0,
+            born=born,
+            since=int(time[active[0]]) if len(active) else born,
+            until=int(time[active[-1]]) if len(active) else born,
+            knows_leader_at=int(time[active[knows_leader[active]]].min(initial=NEVER)),
+        )
+
+    lives: list[Life] = []
+    for number, rows in enumerate(spans):
+        life = describe(number, rows)
+        if lives and (late := _count_stragglers(lives[-1], life, term)):
+            lives.append(replace(describe(number, rows[:late]), late_from=lives[-1].cluster))
+            life = describe(number, rows[late:])
+        lives.append(life)
+    return lives
+
+
+def _is_server(trace: Trace, name: str) -> bool:
+    return name.lower() not in NO_LEADER or trace.process_code(name) >= 0
+
+
+def _knows_leader(trace: Trace) -> Bool:
+    knows = trace.named("raft.become_leader", "raft.learn_leader")
+    role = trace.get("raft.role")
+    if role is not None and role.texts is not None:
+        leading = [code for code, text in enumerate(role.texts.to_pylist()) if text.lower() == "leader"]
+        knows = knows | isin(role.values, leading)
+    return knows
+
+
+def _cut_servers(trace: Trace, term: Int64, is_bootstrap: Bool) -> Iterator[Int64]:
+    """Yields the rows of each life."""
+    ids, is_stop = trace.get(CLUSTER), stops_of(trace)
+    cluster = np.full(len(trace), -1) if ids is None else np.where(ids.present, factorize(ids.values)[1], -1)
+    acts = having(trace, OF_SERVERS) | trace.named(BOOTSTRAP, *ROLE_EVENTS, *MESSAGES)
+    rows = np.flatnonzero(isin(trace.process, trace.process[acts]))
+    rows = rows[order_by(trace.process[rows], trace.seq[rows])]
+    for own in np.split(rows, 1 + np.flatnonzero(np.diff(trace.process[rows]))) if len(rows) else ():
+        starts = is_bootstrap[own]
+        if not is_stop[own].any():  # Otherwise term 0 is what a restart forgot.
+            starts = starts | (_changes(term[own]) & (term[own] == 0))
+        yield from (own[begin:end] for begin, end in pairwise(_find_cuts(term[own], starts, cluster[own])))
+
+
+def _changes(values: Int64) -> Bool:
+    """Where a value differs from the last one that was recorded."""
+    stated = np.flatnonzero(values >= 0)
+    changes = np.zeros(len(values), np.bool_)
+    changes[stated[1:]] = np.diff(values[stated]) != 0
+    return changes
+
+
+def _find_cuts(term: Int64, starts: Bool, cluster: Int64) -> list[int]:
+    """The bounds of one server's lives. It may name its cluster before or after it says that it starts empty."""
+    cuts, renames = [0], _changes(cluster)
+    terms_before = np.append(0, np.cumsum(term > 0))
+    ids_before = np.append(0, np.cumsum(cluster >= 0))
+    for at in np.flatnonzero(starts | renames).tolist():
+        loses_state = starts[at] and terms_before[at] > terms_before[cuts[-1]]
+        leaves_cluster = renames[at] and ids_before[at] > ids_before[cuts[-1]]
+        if loses_state or leaves_cluster:
+            cuts.append(at)
+    return [*cuts, len(term)]
+
+
+def _count_stragglers(previous: Life, life: Life, term: Int64) -> int:
+    """How many events go on in the terms of the previous cluster, before the server falls back to an early term.
+
+    The servers of a finished test often write a few more lines.
+    """
+    is_renamed = life.server == previous.server and previous.cluster not in ("", life.cluster)
+    if not is_renamed or life.starts_empty or life.first_term < max(previous.last_term, 2):
+        return 0
+    terms = term[life.rows]
+    falls = np.flatnonzero((terms >= 0) & (terms < np.maximum.accumulate(terms)))
+    return int(falls[0]) if len(falls) and terms[falls[0]] <= previous.last_term else 0
