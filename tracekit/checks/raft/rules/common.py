@@ -24,6 +24,8 @@ TERM, ROLE, VOTE, COMMIT, LOG = "raft.term", "raft.role", "raft.vote", "raft.com
 ENTRIES, DIGESTS = (LOG, "raft.entry_terms"), "raft.entry_digests"
 ELECTION_RULES = ("raft.election-safety", "raft.one-vote-per-term", "raft.term-monotonic")
 """The rules that terms, roles and votes are enough to decide."""
+ACROSS_WIPES = ("raft.election-safety", "raft.one-vote-per-term", "raft.state-machine-safety")
+"""The rules that a server breaks even if it does so because it was wiped."""
 OTHER_CHANGES = Statement(
     Why.EVENTS_MISSING, "some changes of that log are not recorded (raft.log_from at every event that changes it)"
 )
@@ -44,8 +46,8 @@ def raft_rule(name: str, unit: str, *needs: str, **more: Any) -> Callable[[Calla
 
     register = rule(Raft, name, unit, *needs, applies=applies, **more)
     if ROLE in more.get("reads", ()):
-        return lambda judge: register(in_each_group(_require_terms(judge), needs_logs))
-    return lambda judge: register(in_each_group(judge, needs_logs))
+        return lambda judge: register(in_each_group(_require_terms(judge), needs_logs, spans_wipes=name in ACROSS_WIPES))
+    return lambda judge: register(in_each_group(judge, needs_logs, spans_wipes=name in ACROSS_WIPES))
 
 
 def _require_terms(judge: Callable[[Raft], Finding]) -> Callable[[Raft], Finding]:
