@@ -44,6 +44,7 @@ from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.mapping import MappingFile, Source, at, braces, load_mapping
 from tracekit.mappings.patterns import Pattern
 from tracekit.mappings.rows import PAIRS, Table, read_table
+from tracekit.mappings.runner_headers import Header, strip_headers
 from tracekit.mappings.templates import UNFITTED
 from tracekit.mappings.timing import INSTANTS, Timeline, guess_unit
 from tracekit.mappings.unmapped import close_account, keep_understood, only_calls, require_events
@@ -82,6 +83,7 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None, excer
     with collector_paused():
         data = read_bytes(path, mapping.layout.encoding) if data is None else data
         plain = data if mapping.layout.keep_colours else strip_colours(data)
+        plain, headers = strip_headers(plain) if mapping.tests else (plain, [])
         rejects = Ledger(path.name, "drafted" if mapping.drafted else mapping.name, plain, excerpt=excerpt)
         paths = [column for source in mapping.sources for column in source.paths]
         table = read_table(plain, mapping.layout, path, paths, rejects, _bulk_columns(mapping))
@@ -105,7 +107,7 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None, excer
             table = without_damaged(table, rejects, guesses.excerpt)
         if not len(table):
             raise wrong_format(path, mapping.layout.kind, first_line(data), WANTED[mapping.layout.kind])
-        return close_account(_apply(path, guesses, table, rejects), table, mapping, rejects)
+        return close_account(_apply(path, guesses, table, rejects, headers), table, mapping, rejects)
 
 
 def _bulk_columns(mapping: MappingFile) -> set[str]:
@@ -127,7 +129,7 @@ def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:
     return replace(trace, inferred=(*trace.inferred, *assumed))
 
 
-def _apply(path: Path, guesses: Guesses, table: Table, rejects: Ledger) -> Trace:
+def _apply(path: Path, guesses: Guesses, table: Table, rejects: Ledger, headers: Sequence[Header] = ()) -> Trace:
     mapping = guesses.mapping
     for source in mapping.sources:
         _require(path, mapping, source, table, guesses.excerpt)
@@ -150,6 +152,10 @@ def _apply(path: Path, guesses: Guesses, table: Table, rejects: Ledger) -> Trace
         )  # fmt: skip
     every = keep_understood(reduce(Events.merge, events), table, mapping, rejects, mapped_columns)
     every = complete_channels(every, mapping)
+    if mapping.tests:
+        from tracekit.mappings.separate_tests import separate_tests
+
+        every = separate_tests(every, rejects.line_of(table.lines[every.rows]), headers, guesses)
     return _trace(path, guesses, reader, every.by_time() if len(events) > 1 and not mapping.one_recorder else every)
 
 

@@ -31,7 +31,7 @@ from tracekit.vocabulary.span import SPAN_ID
 
 TOP = ("absent", "csv", "date", "drafted", "encoding", "event", "ignore", "in_order", "one_recorder", "only",
        "operation", "otherwise", "patterns", "recognise", "run", "sequential", "servers", "spans",
-       "templates", "text", "unwrap", "zone")  # fmt: skip
+       "templates", "tests", "text", "unwrap", "zone")  # fmt: skip
 MEANINGS = ("event", "one_recorder", "operation", "otherwise", "patterns", "run", "templates")
 """The keys that say what lines mean. An [[otherwise]] table has its own, and shares the others."""
 LIBRARY = Path(__file__).parent / "library"
@@ -235,6 +235,7 @@ class MappingFile:
         None unless the mapping says.
     unwrap: whether the mapping is for the lines without their wrapper, such as Docker's. If None, both are tried.
     rivals: other subjects that the log may be about.
+    tests: whether a test runner's headers separate the tests. subtests: whether weaker signs do too, on trial.
     """
 
     path: Path
@@ -254,6 +255,8 @@ class MappingFile:
     unwrap: bool | None = None
     servers: ServerRules | None = field(default=None, kw_only=True)
     rivals: tuple[Rival, ...] = field(default=(), kw_only=True)
+    tests: bool = field(default=False, kw_only=True)
+    subtests: bool = field(default=False, kw_only=True)
 
     @property
     def name(self) -> str:
@@ -381,7 +384,7 @@ class _Parser:
             drafted=is_draft, other_readings=tuple(others), date=self.date(raw.get("date")),
             zone=self.zone(raw.get("zone")), in_order=self.flag("in_order", raw),
             sequential=self.flag("sequential", raw), harmless=harmless, unwrap=self.flag("unwrap", raw),
-            servers=self.servers(raw, layout), rivals=tuple(self.rivals(raw)),
+            servers=self.servers(raw, layout), rivals=tuple(self.rivals(raw)), tests=bool(self.flag("tests", raw)),
         )  # fmt: skip
 
     def rivals(self, raw: Mapping[str, Any]) -> Iterator[Rival]:

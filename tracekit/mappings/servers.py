@@ -186,6 +186,7 @@ class Servers:
             is_merged |= (cuts > 0) & (self.of_locks | (np.diff(self.time, prepend=0) < authors.SECOND))
             self.piece = self.piece + np.cumsum(cuts)
         has_names = _rows_around("@several", _codes(stated), whole) >= 0
+        has_names &= isin(self.piece, self.piece[stated.present])  # A cut may leave all the names on one side.
         mixed = isin(whole, whole[is_merged]) & ~is_once & ~stated.present & ~has_names
         return mixed, self.piece != self.piece[np.searchsorted(whole, whole)]
 

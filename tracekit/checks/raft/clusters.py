@@ -1,7 +1,7 @@
 """The law of clusters: all servers of a Raft group are one cluster, unless the log gives a sign of several.
 
 The signs are another cluster id, configurations that nothing connects, and every server starting afresh. A test
-runner's header arrives here as a cluster id (`tracekit.mappings.test_runners`). After a strong sign, the clusters are
+runner's header arrives here as a cluster id (`tracekit.mappings.separate_tests`). After a strong sign, the clusters are
 checked separately. After a weak one, a violation that needs both clusters is UNKNOWN.
 
 One server that starts again without its state is no sign.
@@ -16,6 +16,7 @@ from itertools import pairwise
 import numpy as np
 
 from tracekit.base.immutable import immutable
+from tracekit.base.linking import link
 from tracekit.checks.raft.lives import Life, clock_of
 from tracekit.checks.raft.state import MESSAGES
 from tracekit.trace.schema import Kind
@@ -122,7 +123,7 @@ def _doubt_configurations(trace: Trace, clusters: Sequence[Cluster]) -> str:
         if not any(life.members for life in cluster):
             return f"{cluster[0].server} records no configuration"
     for cluster in clusters[1:]:
-        if not _in_time_order(cluster)[0].starts_empty:
+        if not any(life.is_founder for life in cluster):
             return f"the log of {cluster[0].server} may lack a membership change"
     if not clock_of(trace) or any(_pause(old, new) < 0 for old, new in pairwise(clusters)):
         return "they may run at the same time, as in a split brain"
@@ -135,7 +136,8 @@ def _doubt_configurations(trace: Trace, clusters: Sequence[Cluster]) -> str:
 def _by_fresh_starts(trace: Trace, lives: Cluster) -> Iterator[Sign]:
     clock = clock_of(trace)
     allowed_overlap = CLOCK_ERROR_NS if clock.endswith("_ns") else 0
-    for old, new in _divide_in_time(lives) if clock else _divide_at_first_wipes(lives):
+    for clusters in _divide_in_time(lives) if clock else _divide_at_first_wipes(lives):
+        old, new = ([life for life in cluster if not life.only_observes] for cluster in clusters)
         servers = {life.server for life in old}
         firsts = {life.server: life for life in reversed(new)}
         returned = [firsts[server] for server in servers & firsts.keys()]
@@ -146,7 +148,7 @@ def _by_fresh_starts(trace: Trace, lives: Cluster) -> Iterator[Sign]:
         if _pause(old, new) < -allowed_overlap or _exchange_messages(trace, (old, new)):
             continue
         doubt = _doubt_servers(old, returned) or _doubt_order(old, new, returned, has_clock=bool(clock))
-        yield Sign((old, new), "the servers start again without their state", doubt)
+        yield Sign(clusters, "the servers start again without their state", doubt)
 
 
 def _divide_in_time(lives: Cluster) -> Iterator[tuple[Cluster, Cluster]]:
@@ -205,10 +207,7 @@ def _pause(old: Cluster, new: Cluster) -> int:
 
 def _connect(lives: Cluster, keys_of: Callable[[Life], Iterable[str]]) -> list[Cluster]:
     """Puts lives together if a chain of common keys leads from one to the other. The earliest cluster comes first."""
-    linked: dict[str, frozenset[str]] = {}
-    for keys in {frozenset(keys_of(life)) for life in lives}:
-        merged = keys.union(*(linked.get(key, ()) for key in keys))
-        linked.update(dict.fromkeys(merged, merged))
+    linked = link(map(keys_of, lives))
     clusters: dict[frozenset[str], list[Life]] = {}
     for life in _in_time_order(lives):
         clusters.setdefault(linked[min(keys_of(life))], []).append(life)

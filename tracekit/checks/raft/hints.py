@@ -14,6 +14,7 @@ from tracekit.checks.raft.lives import (
     BOOTSTRAP,
     CLUSTER,
     CONFIGURATIONS,
+    MEMBERS,
     NEVER,
     stops_of,
     strings_by_owner,
@@ -48,10 +49,13 @@ def may_have_clusters(trace: Trace, groups: Sequence[Int64], *, weakly: bool) ->
 
 def _lack_common_member(trace: Trace, group: Int64) -> list[int]:
     """The groups in which no server is listed by all that record a configuration."""
-    width = len(trace.processes)
+    width, owner = len(trace.processes), trace.process.astype(np.int64)
+    if (column := trace.get(MEMBERS)) is not None:  # One observer may report on several clusters.
+        distinct, codes = factorize(column.values)
+        width, owner = width * len(distinct), owner * len(distinct) + codes
     lists = defaultdict(list)
-    for server, members in strings_by_owner(trace, group * width + trace.process, CONFIGURATIONS).items():
-        lists[server // width].append(members | {trace.processes[server % width]})
+    for code, members in strings_by_owner(trace, group * width + owner, CONFIGURATIONS).items():
+        lists[code // width].append(members)
     return [number for number, own in lists.items() if not set.intersection(*own)]
 
 

@@ -24,7 +24,7 @@ from tracekit.trace.trace import Trace
 CLUSTER, MEMBERS, BOOTSTRAP = "raft.cluster", "raft.members", "raft.bootstrap"
 CONFIGURATIONS = (MEMBERS, "raft.voters", "raft.voters_outgoing", "raft.entry_configurations")
 LISTS_IN_STRINGS = (MEMBERS, "raft.entry_configurations")
-OF_SERVERS = (CLUSTER, *CONFIGURATIONS, "raft.role", "raft.vote", "raft.commit", "raft.log_from", "raft.apply_index")
+OF_SERVERS = (CLUSTER, "raft.voters", "raft.role", "raft.vote", "raft.commit", "raft.log_from", "raft.apply_index")
 """A process without any of these only observes the servers, as the controller of Kafka does."""
 NEVER = np.iinfo(np.int64).max
 
@@ -39,6 +39,8 @@ class Life:
     cluster: its cluster id; empty if it records none.
     late_from: the server's previous id, if these events may be stragglers from that cluster. Otherwise empty.
     starts_empty: whether it begins in term 0, or with `BOOTSTRAP`. is_bootstrapped: whether it is the latter.
+    is_founder: whether it has a configuration while it is still empty, so that it cannot have joined other servers.
+    only_observes: whether it is only an observer's report of one leader and its configuration.
     members: the servers in its configurations.
     contacts: the servers that it votes for, follows or exchanges messages with.
     first_term, last_term: the first and the last term above 0; 0 if it has none.
@@ -53,6 +55,8 @@ class Life:
     late_from: str
     starts_empty: bool
     is_bootstrapped: bool
+    is_founder: bool
+    only_observes: bool
     members: frozenset[str]
     contacts: frozenset[str]
     first_term: int
@@ -64,8 +68,9 @@ class Life:
 
     @property
     def names(self) -> frozenset[str]:
-        """The server itself, and all that it mentions."""
-        return self.members | self.contacts | {self.server}
+        """The server itself, and all that it mentions. An observer may watch one cluster after another."""
+        mentioned = self.members | self.contacts
+        return mentioned if self.only_observes and mentioned else mentioned | {self.server}
 
 
 def clock_of(trace: Trace) -> str:
@@ -131,7 +136,9 @@ def lives_of(trace: Trace) -> list[Life]:
     """The lives of the servers of one group, each server's in order. O(n log n)."""
     term, time = terms_of(trace), times_of(trace)
     is_bootstrap = trace.named(BOOTSTRAP)
-    spans = list(_cut_servers(trace, term, is_bootstrap))
+    acts = having(trace, OF_SERVERS) | trace.named(BOOTSTRAP, *ROLE_EVENTS, *MESSAGES)
+    is_server, has_members = isin(trace.process, trace.process[acts]), having(trace, CONFIGURATIONS)
+    spans = [*_cut_servers(trace, is_server, term, is_bootstrap), *_cut_observers(trace, has_members & ~is_server)]
     owner = np.full(len(trace), -1)
     for number, rows in enumerate(spans):
         owner[rows] = number
@@ -144,7 +151,7 @@ def lives_of(trace: Trace) -> list[Life]:
     def describe(number: int, rows: Int64) -> Life:
         active = rows[term[rows] > 0]
         opening = rows[: np.argmax(term[rows] > 0) + 1] if len(active) else rows
-        is_bootstrapped = bool(is_bootstrap[opening].any())
+        is_empty = (term[opening] == 0) | is_bootstrap[opening]
         contacts = (name for name in named[number] | peers[number] if _is_server(trace, name))
         timed = time[rows][time[rows] >= 0]
         born = int(timed[0]) if len(timed) else -1
@@ -153,8 +160,10 @@ def lives_of(trace: Trace) -> list[Life]:
             rows=rows,
             cluster=min(ids[number], default=""),
             late_from="",
-            starts_empty=is_bootstrapped or bool((term[opening] == 0).any()),
-            is_bootstrapped=is_bootstrapped,
+            starts_empty=bool(is_empty.any()),
+            is_bootstrapped=bool(is_bootstrap[opening].any()),
+            is_founder=bool((is_empty & has_members[opening]).any()),
+            only_observes=not is_server[rows[0]],
             members=frozenset(members[number]),
             contacts=frozenset(contacts),
             first_term=int(term[active[0]]) if len(active) else 0,
@@ -188,18 +197,30 @@ def _knows_leader(trace: Trace) -> Bool:
     return knows
 
 
-def _cut_servers(trace: Trace, term: Int64, is_bootstrap: Bool) -> Iterator[Int64]:
+def _cut_servers(trace: Trace, is_server: Bool, term: Int64, is_bootstrap: Bool) -> Iterator[Int64]:
     """Yields the rows of each life."""
     ids, is_stop = trace.get(CLUSTER), stops_of(trace)
     cluster = np.full(len(trace), -1) if ids is None else np.where(ids.present, factorize(ids.values)[1], -1)
-    acts = having(trace, OF_SERVERS) | trace.named(BOOTSTRAP, *ROLE_EVENTS, *MESSAGES)
-    rows = np.flatnonzero(isin(trace.process, trace.process[acts]))
-    rows = rows[order_by(trace.process[rows], trace.seq[rows])]
-    for own in np.split(rows, 1 + np.flatnonzero(np.diff(trace.process[rows]))) if len(rows) else ():
+    for own in _split_rows(trace, is_server):
         starts = is_bootstrap[own]
         if not is_stop[own].any():  # Otherwise term 0 is what a restart forgot.
             starts = starts | (_changes(term[own]) & (term[own] == 0))
         yield from (own[begin:end] for begin, end in pairwise(_find_cuts(term[own], starts, cluster[own])))
+
+
+def _cut_observers(trace: Trace, reports: Bool) -> list[Int64]:
+    """The rows of each report of a leader, together with those that repeat it."""
+    return _split_rows(trace, reports, MEMBERS, "raft.term", "raft.leader")
+
+
+def _split_rows(trace: Trace, chosen: Bool, *fields: str) -> list[Int64]:
+    """Puts some rows in program order, and cuts them where the process or one of some fields changes."""
+    rows = np.flatnonzero(chosen)
+    rows = rows[order_by(trace.process[rows], trace.seq[rows])]
+    changes = np.diff(trace.process[rows]) != 0
+    for column in (trace.columns[field] for field in fields if field in trace):
+        changes |= column.differs(rows[:-1], rows[1:])
+    return np.split(rows, 1 + np.flatnonzero(changes)) if len(rows) else []
 
 
 def _changes(values: Int64) -> Bool:

@@ -42,6 +42,7 @@ from tracekit.mappings.drafts.writer import Writer
 from tracekit.mappings.mapped import read_with
 from tracekit.mappings.mapping import UNSAVED, Layout, MappingFile, parse_mapping
 from tracekit.mappings.rows import FILE, PAIRS, PATH, Table, read_table, stem
+from tracekit.mappings.runner_headers import announces_test, strip_headers
 from tracekit.mappings.shipped import FORMATS
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.schema import Kind
@@ -55,6 +56,7 @@ SAMPLE, DEPTH, PATHS, SHOWN = 2000, 3, 120, 3
 RULED = r"^[ |+-]*--[ |+-]*$|^\(\d+ rows?\)$"
 """Matches the rule that psql draws below its header, and its closing row count."""
 DRAFTED = "drafted = true    # delete this line once you have checked the mapping"
+TESTS = "tests = true    # each test that the runner announces has its own servers"
 NO_CHECK = """\
 # No check can use this draft yet, because tracekit did not recognize what the log is about.
 # Add the fields that a check reads. `tracekit explain mapping` lists them, with examples."""
@@ -139,9 +141,14 @@ def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[s
                 continue
             if known.scattered or all(trace.set_aside.count * 100 < len(trace) for trace in traces):
                 return _annotate(paths, traces, f"{DRAFTED}\n\n{known.example}", f"a log for --from {known.name}")
-        kept = [_without_damage(_without(data, echoes)) for data in logs.values()]
+        stripped = [strip_headers(data) for data in logs.values()]
+        has_tests = any(announces_test(headers) for _, headers in stripped)
+        texts = [text for text, _ in stripped] if has_tests else logs.values()
+        kept = [_without_damage(_without(data, echoes)) for data in texts]
         tables = _draft_tables(list(logs), kept, about, echoes)
         body = "\n".join([*tables.lines, ""] if tables.checkable else [*tables.lines, "", NO_CHECK, ""])
+        if has_tests:
+            body = body.replace(DRAFTED, f"{DRAFTED}\n{TESTS}", 1)
         try:
             annotated = _annotate(paths, _read(logs, body), body, tables.kind)
             return replace(annotated, topic=tables.topic, meant=tables.meant)
