@@ -28,6 +28,7 @@ FIELDS = (
         Type.TEXT,
         "The process that is granted, holds or held the lock. If absent, the process that records the event.",
     ),
+    Field("lock.follows", Type.TEXT, "At lock.lack, the process that this one believes to hold the lock."),
     Field(
         "lock.mode",
         Type.TEXT,

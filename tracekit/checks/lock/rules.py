@@ -13,6 +13,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration
 from tracekit.checks.lock.events import EXCLUSIVE, EXTEND, Locks, acquires, releases
+from tracekit.checks.lock.groups import guess_one_group
 from tracekit.checks.lock.holdings import Holdings, decided, held
 from tracekit.checks.lock.overlaps import UNORDERED, certain, overlaps, why_undecided
 from tracekit.checks.lock.picture import lock_violation
@@ -72,7 +73,7 @@ def mutual_exclusion(locks: Locks) -> Finding:
     proven = certain(holdings, cases)
     return every(
         cases, cases.apart, describe, why_undecided(holdings, cases, cases.apart == MAYBE),
-        certain=proven, doubt=holdings.doubt, rests_on=holdings.rests_on,
+        certain=proven, doubt=holdings.doubt, rests_on=(*holdings.rests_on, *guess_one_group(locks.trace)),
         method=f"each grant against those after it, by {holdings.time.text}",
     )  # fmt: skip
 

@@ -1,0 +1,85 @@
+"""The sign that processes which use one name for their lock are in several groups, each with a lock of its own.
+
+Patroni with Citus is such a system. Processes that lack one lock agree on its holder, at least most of the time.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from itertools import combinations
+from typing import NamedTuple
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.base.arrays import factorize
+from tracekit.base.linking import link
+from tracekit.base.statements import Assumed
+from tracekit.trace.columns import Column
+from tracekit.trace.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.trace import Trace
+
+FOLLOWS = "lock.follows"
+ADVICE = "analyze the logs of each group separately"
+
+
+class _Following(NamedTuple):
+    """The period in which a process names a holder. Without times, it is 0 to 0."""
+
+    since: int
+    until: int
+    process: str
+    holder: str
+
+
+def guess_one_group(trace: Trace) -> tuple[Guess, ...]:
+    """The guess that there is one group, if two processes follow different holders at once and nothing connects them."""
+    periods = _find_periods(trace)
+    linked = link((period.process, period.holder) for period in periods)
+    conflicts = (
+        (first, second)
+        for first, second in combinations(periods, 2)
+        if second.since <= first.until and second.holder not in linked[first.holder]
+    )
+    if len(set(linked.values())) < 2 or (conflict := next(conflicts, None)) is None:
+        return ()
+    first, second = conflict
+    evidence = f"{first.process} follows {first.holder} while {second.process} follows {second.holder}"
+    groups = [min(linked.get(process, [process])) for process in trace.processes]
+    other = Alternative(
+        "each group has its own lock", evidence, ADVICE, partial(_with_own_locks, trace, groups), reverses=(VIOLATION,)
+    )
+    declare = "pass longer logs, in which the processes name a common holder"
+    return (Guess(Assumed.MEMBERS, "all processes compete for the same lock", "assumed", declare, [other]),)
+
+
+def _find_periods(trace: Trace) -> list[_Following]:
+    """One period for each process and each other process that it names, the earliest first."""
+    follows, clock = trace.get(FOLLOWS), trace.get("time_ns")
+    if follows is None or follows.texts is None:
+        return []
+    at, holders = np.flatnonzero(follows.present), follows.texts.to_pylist()
+    time = clock.values[at] if clock is not None and clock.has(at).all() else np.zeros(len(at), np.int64)
+    pairs, pair = factorize(trace.process[at].astype(np.int64) * len(holders) + follows.values[at])
+    since, until = np.full(len(pairs), time.max(initial=0)), np.zeros(len(pairs), np.int64)
+    np.minimum.at(since, pair, time)
+    np.maximum.at(until, pair, time)
+    periods = (
+        _Following(first, last, trace.processes[code // len(holders)], holders[code % len(holders)])
+        for first, last, code in zip(since.tolist(), until.tolist(), pairs.tolist(), strict=True)
+    )
+    return sorted(period for period in periods if period.holder not in ("", period.process))
+
+
+def _with_own_locks(trace: Trace, groups: list[str]) -> Trace:
+    """The trace in which each group has its own locks. `groups` names the group of each process."""
+    names = trace.get("lock.name")
+    locks = ["the lock", *([] if names is None or names.texts is None else names.texts.to_pylist())]
+    lock = np.zeros(len(trace), np.int64) if names is None else np.where(names.present, names.values + 1, 0)
+    distinct, group = np.unique(groups, return_inverse=True)
+    pairs, codes = factorize(group[trace.process] * len(locks) + lock)
+    texts = [f"{locks[pair % len(locks)]} of {distinct[pair // len(locks)]}'s group" for pair in pairs.tolist()]
+    is_named = trace.named(*(name for name in trace.names if name.startswith("lock.")))
+    column = Column(np.where(is_named, codes, -1).astype(np.int32), is_named, pa.array(texts, pa.string()))
+    return replace(trace, columns={**trace.columns, "lock.name": column})
