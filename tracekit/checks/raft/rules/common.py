@@ -46,7 +46,9 @@ def raft_rule(name: str, unit: str, *needs: str, **more: Any) -> Callable[[Calla
 
     register = rule(Raft, name, unit, *needs, applies=applies, **more)
     if ROLE in more.get("reads", ()):
-        return lambda judge: register(in_each_group(_require_terms(judge), needs_logs, spans_wipes=name in ACROSS_WIPES))
+        return lambda judge: register(
+            in_each_group(_require_terms(judge), needs_logs, spans_wipes=name in ACROSS_WIPES)
+        )
     return lambda judge: register(in_each_group(judge, needs_logs, spans_wipes=name in ACROSS_WIPES))
 
 

@@ -1,0 +1,92 @@
+"""The signs of several clusters. Each has a bug within one cluster, and near misses that must not pass."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.analysis.parts.compare import in_parts, whole
+from tracekit.results import Verdict
+from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.trace import Trace
+
+HOLDS, VIOLATED, UNKNOWN = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNKNOWN
+NAMES = {"wipe": "raft.bootstrap", "lead": "raft.become_leader", "is": "raft.state", "learn": "raft.learn_leader"}
+
+
+def run(text: str) -> Trace:
+    """Events such as ``7 a lead 2 members=a,b``: the second, the server, what it does, its term, and more fields."""
+    builder = TraceBuilder()
+    for event in text.split(";"):
+        second, server, what, term, *more = event.split()
+        row = {"process": server, "kind": "internal", "name": NAMES[what], "time_ns": int(second) * 10**9}
+        row |= {"raft.term": int(term)} | ({} if what == "learn" else {"raft.role": "follower"})
+        row |= {"raft.role": "leader"} if what == "lead" else {}
+        builder.add(row | {f"raft.{field}": value for field, value in (pair.split("=") for pair in more)})
+    return builder.build()
+
+
+OLD = "1 a lead 1; 1 b is 1 vote=a; 1 c is 1 vote=a"
+WIPED = f"{OLD}; 20 a wipe 0; 20 b wipe 0; 20 c wipe 0"
+ALONE = "0 a wipe 0 members=a; 1 a lead 1 members=a"
+CASES = {
+    "other id": ("1 a lead 1 cluster=x; 1 b lead 1 cluster=y", HOLDS),
+    "other id, bug": ("1 a lead 1 cluster=x; 2 b lead 1 cluster=y; 3 c lead 1 cluster=y", VIOLATED),
+    "same id": ("1 a lead 1 cluster=x; 2 b lead 1 cluster=x", VIOLATED),
+    "one id": ("1 a lead 1 cluster=x; 2 b lead 1", VIOLATED),
+    "a server without an id": ("1 a lead 1 cluster=x; 2 b lead 1 cluster=y; 3 c lead 1", UNKNOWN),
+    "terms go on": ("1 a lead 4 cluster=x; 1 b is 4 cluster=x; 2 b lead 4 cluster=y", UNKNOWN),
+    "made anew": (f"{ALONE}; 9 b wipe 0 members=b; 10 b lead 1", HOLDS),
+    "made anew, bug": (f"{ALONE}; 9 b wipe 0 members=b,c; 10 b lead 1; 11 c lead 1 members=b,c", VIOLATED),
+    "made anew, observed": (f"{ALONE}; 2 o learn 1 leader=a; 9 b wipe 0 members=b; 10 b lead 1; 11 o learn 1 leader=b",
+                            HOLDS),
+    "only observed": ("1 o learn 1 leader=a members=a; 9 o learn 1 leader=b members=b", UNKNOWN),
+    "still listed": ("1 a lead 1 members=a,b,c; 9 c wipe 0 members=c; 10 c lead 1", VIOLATED),
+    "overlapping members": ("1 a lead 1 members=a,b,c; 9 d wipe 0 members=c,d,e; 10 d lead 1", VIOLATED),
+    "recorded change": (f"{ALONE}; 2 a is 1 members=b; 9 b wipe 0 members=b; 10 b lead 1", VIOLATED),
+    "unrecorded change": ("1 a lead 5 members=a,b; 9 c lead 5 members=c,d", UNKNOWN),
+    "at the same time": (f"{ALONE}; 2 b wipe 0 members=b; 3 b lead 1; 4 a lead 1", UNKNOWN),
+    "all wiped": (f"{WIPED}; 21 b lead 1", HOLDS),
+    "all wiped, bug": (f"{WIPED}; 21 b lead 1; 22 c lead 1", VIOLATED),
+    "one wiped": (f"{OLD}; 2 c is 3; 20 c wipe 0; 21 c lead 1", VIOLATED),
+    "one wiped, rejoins": (f"{OLD}; 20 c wipe 0; 21 c learn 1 leader=a", HOLDS),
+    "two wiped": (f"{OLD}; 20 b wipe 0; 20 c wipe 0; 21 c lead 1", UNKNOWN),
+    "wiped in turn": (f"{OLD}; 20 c wipe 0; 21 c lead 1; 40 a lead 1; 50 a wipe 0; 60 b wipe 0", VIOLATED),
+    "all at term 0": (f"{OLD}; 20 a is 0; 20 b is 0; 20 c is 0; 21 b lead 1", UNKNOWN),
+    "replaced much later": ("1 a lead 1; 900 b wipe 0; 901 b lead 1", UNKNOWN),
+    "joined at once": ("1 a lead 1; 2 b wipe 0; 3 b lead 1", VIOLATED),
+}  # fmt: skip
+SAFETY = "raft.election-safety"
+
+
+def result_of(results, name: str = SAFETY):
+    return next(result for result in results.checks if result.check == name)
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_two_leaders_of_a_term_need_a_sign_of_two_clusters(name: str) -> None:
+    text, expected = CASES[name]
+    assert result_of(whole(run(text), check=(SAFETY,))).verdict is expected
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", CASES)
+def test_parts_agree_with_the_whole_run(name: str) -> None:
+    text, expected = CASES[name]
+    assert result_of(in_parts(run(text), 2, horizon=2, check=(SAFETY,))).verdict in (expected, UNKNOWN)
+
+
+def test_a_pass_says_that_it_rests_on_the_split() -> None:
+    result = result_of(whole(run(CASES["all wiped"][0]), check=(SAFETY,)))
+    assert any("checked separately" in assumption for assumption in result.rests_on)
+
+
+def test_a_wiped_server_may_not_vote_again_in_an_old_term() -> None:
+    results = whole(run(f"{OLD}; 2 c is 3; 20 c wipe 0; 21 c is 1 vote=b"), check=("raft.*",))
+    assert result_of(results, "raft.one-vote-per-term").verdict is VIOLATED
+    assert result_of(results, "raft.term-monotonic").verdict is HOLDS
+
+
+def test_stragglers_of_an_earlier_cluster_are_no_certain_violation() -> None:
+    name, first = "raft.term-monotonic", "1 a is 6 cluster=x; 2 a is 7 cluster=y; 3 a is 1; 4 a is 2"
+    assert result_of(whole(run(first), check=(name,)), name).verdict is UNKNOWN
+    assert result_of(whole(run(f"{first}; 5 a is 1"), check=(name,)), name).verdict is VIOLATED
