@@ -34,7 +34,7 @@ class _Following(NamedTuple):
 
 
 def guess_one_group(trace: Trace) -> tuple[Guess, ...]:
-    """The guess that there is one group, if two processes follow different holders at once and nothing connects them."""
+    """The guess that there is one group, if two processes follow different holders at once and share none."""
     periods = _find_periods(trace)
     linked = link((period.process, period.holder) for period in periods)
     conflicts = (

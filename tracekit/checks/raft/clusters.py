@@ -166,7 +166,7 @@ def _divide_at_first_wipes(lives: Cluster) -> Iterator[tuple[Cluster, Cluster]]:
 
 
 def _doubt_servers(old: Cluster, returned: Cluster) -> str:
-    """Why some server of the old cluster may have kept its state. Logs may use several names for one, so this counts."""
+    """Why some server of the old cluster may have kept its state. Names may be aliases, so this counts them."""
     if missing := {life.server for life in old} - {life.server for life in returned}:
         return f"the log does not show that {min(missing)} does"
     if not all(life.is_bootstrapped for life in returned):

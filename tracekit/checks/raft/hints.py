@@ -1,4 +1,4 @@
-"""Finds, for all Raft groups at once, the few that may have a sign of several clusters. Only those are cut into lives."""
+"""Finds, for all Raft groups at once, the few that may have a sign of several clusters. Only those are examined."""
 
 from __future__ import annotations
 

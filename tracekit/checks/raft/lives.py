@@ -1,4 +1,4 @@
-"""Cuts the events of each Raft server into *lives*: a new one begins where it loses its state or changes its cluster id.
+"""Cuts the events of each Raft server into *lives*: a new one begins where it loses its state or its cluster id.
 
 A life never spans two clusters, so `clusters` has only to sort whole lives.
 """
