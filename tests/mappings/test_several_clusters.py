@@ -65,7 +65,7 @@ def test_followed_tests_get_no_other_verdict(more: str, allowed: tuple[int, ...]
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "home"))
     Path("run.out").write_text(f"=== RUN   TestA\n{election(1)}=== RUN   TestB\n{election(2)}{more}")
-    result, _ = follow(at_random_paces([Path("run.out")], random.Random(1), 3))
+    result, _ = follow(at_random_paces([Path("run.out")], random.Random(1), 3), from_=("infer",))
     assert result.exit_code in allowed
 
 

@@ -83,7 +83,7 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None, excer
     with collector_paused():
         data = read_bytes(path, mapping.layout.encoding) if data is None else data
         plain = data if mapping.layout.keep_colours else strip_colours(data)
-        plain, headers = strip_headers(plain) if mapping.tests else (plain, [])
+        plain, test_headers = strip_headers(plain) if mapping.tests else (plain, [])
         rejects = Ledger(path.name, "drafted" if mapping.drafted else mapping.name, plain, excerpt=excerpt)
         paths = [column for source in mapping.sources for column in source.paths]
         table = read_table(plain, mapping.layout, path, paths, rejects, _bulk_columns(mapping))
@@ -107,7 +107,7 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None, excer
             table = without_damaged(table, rejects, guesses.excerpt)
         if not len(table):
             raise wrong_format(path, mapping.layout.kind, first_line(data), WANTED[mapping.layout.kind])
-        return close_account(_apply(path, guesses, table, rejects, headers), table, mapping, rejects)
+        return close_account(_apply(path, guesses, table, rejects, test_headers), table, mapping, rejects)
 
 
 def _bulk_columns(mapping: MappingFile) -> set[str]:

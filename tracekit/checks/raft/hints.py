@@ -63,13 +63,14 @@ def _fresh_starts(trace: Trace, group: Int64, *, weakly: bool) -> Bool:
     """The rows at which a server starts empty after it has been in a term, or `weakly` long after others have."""
     term, is_bootstrap = terms_of(trace), trace.named(BOOTSTRAP)
     server = factorize(group * len(trace.processes) + trace.process)[1]
-    had_state = trace.seq > _earliest(server, trace.seq, term > 0)
+    had_state: Bool = trace.seq > _earliest(server, trace.seq, term > 0)
     if not weakly:
         return is_bootstrap & had_state
     never_stops = _earliest(server, trace.seq, stops_of(trace)) == NEVER
     time = times_of(trace)
     is_late = time - LONG_PAUSE_NS >= _earliest(group, time, time >= 0)
-    return (is_bootstrap & (had_state | is_late)) | ((term == 0) & had_state & never_stops)
+    starts: Bool = (is_bootstrap & (had_state | is_late)) | ((term == 0) & had_state & never_stops)
+    return starts
 
 
 def _earliest(owner: Int64, when: Int64, chosen: Bool) -> Int64:

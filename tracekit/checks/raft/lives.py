@@ -119,14 +119,15 @@ def strings_by_owner(trace: Trace, owner: Int64, fields: Collection[str]) -> Map
 
 
 def _distinct_cells(trace: Trace, owner: Int64, field: str) -> Iterator[tuple[int, str]]:
-    cells = trace.columns.get(field)
-    if isinstance(cells, ListColumn):
-        owner, cells = np.repeat(owner, np.diff(cells.offsets)), cells.items
+    column = trace.columns.get(field)
+    cells = column.items if isinstance(column, ListColumn) else column
+    if isinstance(column, ListColumn):
+        owner = np.repeat(owner, np.diff(column.offsets))
     if not isinstance(cells, Column):
         return
     at = np.flatnonzero(cells.present & (owner >= 0))
     values, codes = factorize(cells.values[at])
-    texts = values.tolist() if cells.texts is None else cells.texts.take(values).to_pylist()
+    texts = values.tolist() if cells.texts is None else [cells.text(code) for code in values.tolist()]
     for pair in unique(owner[at].astype(np.int64) * len(texts) + codes).tolist():
         if text := str(texts[pair % len(texts)]):
             yield pair // len(texts), text
