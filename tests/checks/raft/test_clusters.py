@@ -49,6 +49,7 @@ CASES = {
     "all wiped, bug": (f"{WIPED}; 21 b lead 1; 22 c lead 1", VIOLATED),
     "one wiped": (f"{OLD}; 2 c is 3; 20 c wipe 0; 21 c lead 1", VIOLATED),
     "one wiped, rejoins": (f"{OLD}; 20 c wipe 0; 21 c learn 1 leader=a", HOLDS),
+    "first one wiped": ("0 a wipe 0; 1 a lead 1; 2 b wipe 0; 3 b is 1 vote=a; 9 a wipe 0; 12 b lead 1", VIOLATED),
     "two wiped": (f"{OLD}; 20 b wipe 0; 20 c wipe 0; 21 c lead 1", UNKNOWN),
     "wiped in turn": (f"{OLD}; 20 c wipe 0; 21 c lead 1; 40 a lead 1; 50 a wipe 0; 60 b wipe 0", VIOLATED),
     "all at term 0": (f"{OLD}; 20 a is 0; 20 b is 0; 20 c is 0; 21 b lead 1", UNKNOWN),

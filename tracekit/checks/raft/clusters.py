@@ -143,12 +143,17 @@ def _by_fresh_starts(trace: Trace, lives: Cluster) -> Iterator[Sign]:
         returned = [firsts[server] for server in servers & firsts.keys()]
         if 2 * len(returned) <= len(servers) or not all(life.starts_empty for life in returned):
             continue
-        if len(returned) == 1 and not returned[0].is_bootstrapped:
+        if len(returned) == 1 and not _founds_anew(returned[0], new):
             continue
         if _pause(old, new) < -allowed_overlap or _exchange_messages(trace, (old, new)):
             continue
         doubt = _doubt_servers(old, returned) or _doubt_order(old, new, returned, has_clock=bool(clock))
         yield Sign(clusters, "the servers start again without their state", doubt)
+
+
+def _founds_anew(life: Life, new: Cluster) -> bool:
+    """Whether a single server was reset on purpose, and not while others were running."""
+    return life.is_bootstrapped and all(other.since >= life.born for other in new)
 
 
 def _divide_in_time(lives: Cluster) -> Iterator[tuple[Cluster, Cluster]]:
