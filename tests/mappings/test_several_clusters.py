@@ -18,6 +18,7 @@ RUNNERS = {
     "course": ("", "Test (3B): case NAME ...\n", 0),
     "pytest": ("", "tests/test_vote.py::test_NAME ", 0),
     "cargo": ("running 2 tests\n", "test votes::NAME ... ", 0),
+    "not cargo": ("", "test NAME ... ", 3),
     "cargo report": ("", "---- votes::NAME stdout ----\n", 0),
     "maven": ("", "[INFO] Running org.shop.NAMETest\n", 0),
     "gradle": ("", "VoteTest > testNAME() STANDARD_OUT\n", 0),

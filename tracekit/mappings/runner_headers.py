@@ -21,6 +21,7 @@ HEADERS = {
     "pytest": rf"[\w./\\-]+\.py::([\w:]+(?:\[[^\]\n]*\])?)(?: |{END})",
     "pytest report": rf"_+ ((?:\w+\.)?test\w*(?:\[.*\])?) _+{END}",
     "cargo begins": rf"running ([2-9]|\d\d+) tests{END}",
+    "cargo begins alone": rf"running (1) test{END}",
     "cargo ends": rf"test ([\w:]+) \.\.\. (?:ok|FAILED|ignored.*){END}",
     "cargo": r"test ([\w:]+) \.\.\. ",
     "cargo report": rf"---- ([\w:]+) stdout ----{END}",
@@ -79,6 +80,7 @@ class Progress:
     running: the parallel tests of Go that have not ended.
     in_go_test: whether go test announced the current test.
     steps: how many headers the course's tester has written in it.
+    in_cargo: whether cargo test has begun. Until then, its header may be anybody's sentence.
     """
 
     test: str = ""
@@ -89,6 +91,7 @@ class Progress:
     running: list[str] = field(default_factory=list)
     in_go_test: bool = False
     steps: int = 0
+    in_cargo: bool = False
 
     def advance(self, header: Header) -> None:
         """Takes in the next header."""
@@ -97,9 +100,12 @@ class Progress:
             self._advance_go(sort, name)
         elif sort.startswith("course"):
             self._advance_course(sort)
-        elif sort == "cargo begins":  # Unless a header says otherwise, its threads write at once.
+        elif sort.startswith("cargo begins"):  # Unless a header says otherwise, its threads write at once.
             self._begin("parallel tests")
-            self.is_mixed = True
+            self.in_cargo = True
+            self.is_mixed = sort == "cargo begins"
+        elif sort == "cargo" and not self.in_cargo:
+            self.step = name
         elif sort == "gradle":  # It repeats the header whenever the stream or the test changes.
             self.test = name
         elif sort not in ENDINGS:

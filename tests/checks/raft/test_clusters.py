@@ -27,6 +27,7 @@ def run(text: str) -> Trace:
 
 OLD = "1 a lead 1; 1 b is 1 vote=a; 1 c is 1 vote=a"
 WIPED = f"{OLD}; 20 a wipe 0; 20 b wipe 0; 20 c wipe 0"
+NAMED = "1 a lead 1 cluster=x; 1 b is 1 cluster=x; 1 c is 1 cluster=x"
 ALONE = "0 a wipe 0 members=a; 1 a lead 1 members=a"
 CASES = {
     "other id": ("1 a lead 1 cluster=x; 1 b lead 1 cluster=y", HOLDS),
@@ -52,6 +53,13 @@ CASES = {
     "first one wiped": ("0 a wipe 0; 1 a lead 1; 2 b wipe 0; 3 b is 1 vote=a; 9 a wipe 0; 12 b lead 1", VIOLATED),
     "two wiped": (f"{OLD}; 20 b wipe 0; 20 c wipe 0; 21 c lead 1", UNKNOWN),
     "wiped in turn": (f"{OLD}; 20 c wipe 0; 21 c lead 1; 40 a lead 1; 50 a wipe 0; 60 b wipe 0", VIOLATED),
+    "the leader wiped last": (f"{OLD}; 20 b wipe 0; 20 c wipe 0; 21 b is 1 vote=c; 22 c lead 1; 500 a wipe 0", UNKNOWN),
+    "a vote between wipes": (f"{OLD}; 20 b wipe 0; 20 c wipe 0; 21 b is 1 vote=c; 40 a wipe 0; 41 c lead 1", UNKNOWN),
+    "one starts late": (f"{OLD}; 20 b wipe 0; 20 c wipe 0; 21 b is 1 vote=c; 22 c lead 1; 24 a wipe 0", HOLDS),
+    "one campaigns early": (f"{OLD}; 20 c wipe 0; 21 c is 1 vote=c; 40 a wipe 0; 40 b wipe 0; 41 c lead 1", HOLDS),
+    "started together": ("0 a wipe 0 members=a; 0 b wipe 0 members=b; 1 a lead 1; 2 b lead 1", UNKNOWN),
+    "one wiped, with a new id": (f"{NAMED}; 5 c wipe 0 cluster=y members=a,b,c; 6 c lead 1", UNKNOWN),
+    "one leaves, with a new id": (f"{NAMED}; 5 c wipe 0 cluster=y members=c; 6 c lead 1", HOLDS),
     "all at term 0": (f"{OLD}; 20 a is 0; 20 b is 0; 20 c is 0; 21 b lead 1", UNKNOWN),
     "replaced much later": ("1 a lead 1; 900 b wipe 0; 901 b lead 1", UNKNOWN),
     "joined at once": ("1 a lead 1; 2 b wipe 0; 3 b lead 1", VIOLATED),

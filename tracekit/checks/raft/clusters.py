@@ -77,12 +77,26 @@ def _by_ids(trace: Trace, lives: Cluster) -> Iterator[Sign]:
         yield Sign(clusters, evidence, f"{by_id[''][0].server} records none")
     elif _exchange_messages(trace, clusters):
         yield Sign(clusters, evidence, "they exchange messages")
+    elif doubt := _doubt_new_id(lives):
+        yield Sign(clusters, evidence, doubt)
     else:
         continued = _continued_ids(lives)
         distinct = _connect(lives, lambda life: {life.cluster, *continued.get(life.cluster, ())})
         if len(distinct) > 1:
             yield Sign(distinct, evidence)
         yield Sign(clusters, evidence, "they go on in their old terms")
+
+
+def _doubt_new_id(lives: Cluster) -> str:
+    """Why a server with a new id may only have been wiped: most of its configuration keeps the old one."""
+    last_ids = {life.server: life.cluster for life in lives}
+    for old, new in pairwise(lives):
+        if old.server != new.server or old.cluster == new.cluster:
+            continue
+        left_behind = [server for server in new.members - {new.server} if last_ids.get(server) == old.cluster]
+        if left_behind and 2 * len(left_behind) >= len(new.members):
+            return f"{new.server} still lists {min(left_behind)}, which keeps the old id"
+    return ""
 
 
 def _continued_ids(lives: Cluster) -> dict[str, set[str]]:
@@ -125,9 +139,13 @@ def _doubt_configurations(trace: Trace, clusters: Sequence[Cluster]) -> str:
     for cluster in clusters[1:]:
         if not any(life.is_founder for life in cluster):
             return f"the log of {cluster[0].server} may lack a membership change"
-    if not clock_of(trace) or any(_pause(old, new) < 0 for old, new in pairwise(clusters)):
+    if not clock_of(trace) or any(_starts_before_end(old, new) for old, new in pairwise(clusters)):
         return "they may run at the same time, as in a split brain"
     return ""
+
+
+def _starts_before_end(old: Cluster, new: Cluster) -> bool:
+    return min(life.born for life in new) < max(life.until for life in old)
 
 
 # Every server starting afresh
@@ -135,7 +153,6 @@ def _doubt_configurations(trace: Trace, clusters: Sequence[Cluster]) -> str:
 
 def _by_fresh_starts(trace: Trace, lives: Cluster) -> Iterator[Sign]:
     clock = clock_of(trace)
-    allowed_overlap = CLOCK_ERROR_NS if clock.endswith("_ns") else 0
     for clusters in _divide_in_time(lives) if clock else _divide_at_first_wipes(lives):
         old, new = ([life for life in cluster if not life.only_observes] for cluster in clusters)
         servers = {life.server for life in old}
@@ -145,9 +162,9 @@ def _by_fresh_starts(trace: Trace, lives: Cluster) -> Iterator[Sign]:
             continue
         if len(returned) == 1 and not _founds_anew(returned[0], new):
             continue
-        if _pause(old, new) < -allowed_overlap or _exchange_messages(trace, (old, new)):
+        if _pause(old, new) < -_clock_error(clock) or _exchange_messages(trace, (old, new)):
             continue
-        doubt = _doubt_servers(old, returned) or _doubt_order(old, new, returned, has_clock=bool(clock))
+        doubt = _doubt_servers(old, returned) or _doubt_order(old, new, returned, clock)
         yield Sign(clusters, "the servers start again without their state", doubt)
 
 
@@ -182,12 +199,16 @@ def _doubt_servers(old: Cluster, returned: Cluster) -> str:
     return "the logs of other servers may be missing" if size > len(returned) or is_alone else ""
 
 
-def _doubt_order(old: Cluster, new: Cluster, returned: Cluster, *, has_clock: bool) -> str:
-    """Why the servers may have been wiped one by one, while their cluster went on."""
-    if has_clock:
-        first_leader = min(life.knows_leader_at for life in new)
-        ready = sum(life.born <= first_leader for life in returned)
-        went_on = _pause(old, new) < 0 or 2 * ready <= len(returned)
+def _doubt_order(old: Cluster, new: Cluster, returned: Cluster, clock: str) -> str:
+    """Why the servers may have been wiped one by one, while their cluster went on.
+
+    A leader often logs nothing for hours, so it counts as running until it is wiped.
+    """
+    if clock:
+        first_choice = min(life.chooses_at for life in new)
+        ready = sum(life.born <= first_choice for life in returned)
+        is_one_late = max(life.born for life in returned) - _clock_error(clock) > first_choice
+        went_on = _pause(old, new) < 0 or 2 * ready <= len(returned) or is_one_late
     else:
         last_terms = {life.server: life.last_term for life in old}
         went_on = any(life.first_term >= max(last_terms[life.server], 2) for life in returned)
@@ -195,6 +216,10 @@ def _doubt_order(old: Cluster, new: Cluster, returned: Cluster, *, has_clock: bo
 
 
 # What the signs share
+
+
+def _clock_error(clock: str) -> int:
+    return CLOCK_ERROR_NS if clock.endswith("_ns") else 0
 
 
 def _in_time_order(lives: Iterable[Life]) -> list[Life]:

@@ -46,7 +46,7 @@ class Life:
     first_term, last_term: the first and the last term above 0; 0 if it has none.
     born: the time of its first event.
     since, until: the times of its first and last event in a term above 0.
-    knows_leader_at: the first time at which it leads or names a leader; `NEVER` if it does not.
+    chooses_at: the first time at which it leads, names a leader or votes for another server; otherwise `NEVER`.
     """
 
     server: str
@@ -64,7 +64,7 @@ class Life:
     born: int
     since: int
     until: int
-    knows_leader_at: int
+    chooses_at: int
 
     @property
     def names(self) -> frozenset[str]:
@@ -147,7 +147,7 @@ def lives_of(trace: Trace) -> list[Life]:
     members = strings_by_owner(trace, owner, CONFIGURATIONS)
     named = strings_by_owner(trace, owner, ("raft.vote", "raft.leader"))
     peers = strings_by_owner(trace, np.where(trace.named(*MESSAGES), owner, -1), ("peer",))
-    knows_leader = _knows_leader(trace)
+    chooses = _knows_leader(trace) | _names_other(trace, "raft.vote")
 
     def describe(number: int, rows: Int64) -> Life:
         active = rows[term[rows] > 0]
@@ -172,7 +172,7 @@ def lives_of(trace: Trace) -> list[Life]:
             born=born,
             since=int(time[active[0]]) if len(active) else born,
             until=int(time[active[-1]]) if len(active) else born,
-            knows_leader_at=int(time[active[knows_leader[active]]].min(initial=NEVER)),
+            chooses_at=int(time[active[chooses[active]]].min(initial=NEVER)),
         )
 
     lives: list[Life] = []
@@ -196,6 +196,20 @@ def _knows_leader(trace: Trace) -> Bool:
         leading = [code for code, text in enumerate(role.texts.to_pylist()) if text.lower() == "leader"]
         knows = knows | isin(role.values, leading)
     return knows
+
+
+def _names_other(trace: Trace, field: str) -> Bool:
+    """The rows at which a field names a server other than the one that records it."""
+    column = trace.get(field)
+    if column is None:
+        return np.zeros(len(trace), np.bool_)
+    values, codes = factorize(column.values[column.present])
+    names = [str(value if column.texts is None else column.text(value)) for value in values.tolist()]
+    is_server = np.array([bool(name) and _is_server(trace, name) for name in names], np.bool_)
+    named = np.array([trace.process_code(name) for name in names], np.int64)
+    names_other = np.zeros(len(trace), np.bool_)
+    names_other[column.present] = is_server[codes] & (named[codes] != trace.process[column.present])
+    return names_other
 
 
 def _cut_servers(trace: Trace, is_server: Bool, term: Int64, is_bootstrap: Bool) -> Iterator[Int64]:
