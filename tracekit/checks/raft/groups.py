@@ -12,7 +12,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.clusters import Cluster, Sign, find_clusters
 from tracekit.checks.raft.hints import may_have_clusters, records_signs
-from tracekit.checks.raft.lives import BOOTSTRAP, CLUSTER, MEMBERS, having, lives_of, terms_of, times_of
+from tracekit.checks.raft.lives import BOOTSTRAP, CLUSTER, MEMBERS, has_several, having, lives_of, terms_of, times_of
 from tracekit.checks.raft.state import STATE
 from tracekit.execution import Execution, transient
 from tracekit.trace.schema import Kind
@@ -131,7 +131,7 @@ def _number_rows(trace: Trace, clusters: Sequence[Cluster]) -> Int64:
 
 def _rows_by_group(trace: Trace) -> Iterator[tuple[str, Int64]]:
     column = trace.get(GROUP)
-    if not _has_several_groups(trace) or column is None:
+    if not has_several(trace, GROUP) or column is None:
         yield "", np.arange(len(trace))
         return
     rows = np.flatnonzero(column.present)
@@ -146,11 +146,6 @@ def _rows_by_group(trace: Trace) -> Iterator[tuple[str, Int64]]:
             yield name, np.sort(np.append(own, shared[concerned]))
         else:
             yield name, own
-
-
-def _has_several_groups(trace: Trace) -> bool:
-    column = trace.get(GROUP)
-    return column is not None and bool(np.diff(column.values[column.present]).any())
 
 
 def set_wipes_apart(trace: Trace, clusters: list[Group]) -> list[Group]:
@@ -198,7 +193,7 @@ def has_only_elections(trace: Trace) -> bool:
 def event_without_group(execution: Execution) -> Statement | None:
     """Says so if an event of Raft could belong to any group."""
     trace = execution.trace
-    if not _has_several_groups(trace):
+    if not has_several(trace, GROUP):
         return None
     of_raft = having(trace, STATE) | trace.named(*(name for name in trace.names if name.startswith("raft.")))
     for row in np.flatnonzero(of_raft & ~trace.columns[GROUP].present & ~_concerns_server(trace))[:1].tolist():

@@ -24,7 +24,7 @@ from tracekit.trace.trace import Trace
 CLUSTER, MEMBERS, BOOTSTRAP = "raft.cluster", "raft.members", "raft.bootstrap"
 CONFIGURATIONS = (MEMBERS, "raft.voters", "raft.voters_outgoing", "raft.entry_configurations")
 LISTS_IN_STRINGS = (MEMBERS, "raft.entry_configurations")
-OF_SERVERS = (CLUSTER, "raft.voters", "raft.role", "raft.vote", "raft.commit", "raft.log_from", "raft.apply_index")
+OF_SERVERS = ("raft.voters", "raft.role", "raft.vote", "raft.commit", "raft.log_from", "raft.apply_index")
 """A process without any of these only observes the servers, as the controller of Kafka does."""
 NEVER = np.iinfo(np.int64).max
 
@@ -104,6 +104,12 @@ def having(trace: Trace, fields: Collection[str]) -> Bool:
     return has_one
 
 
+def has_several(trace: Trace, field: str) -> bool:
+    """Whether a field has more than one value."""
+    column = trace.get(field)
+    return column is not None and bool(np.diff(column.values[column.present]).any())
+
+
 def stops_of(trace: Trace) -> Bool:
     """The crashes and restarts."""
     return trace.is_kind(Kind.CRASH, Kind.RESTART) | trace.named("raft.restart", "raft.crash")
@@ -138,6 +144,8 @@ def lives_of(trace: Trace) -> list[Life]:
     term, time = terms_of(trace), times_of(trace)
     is_bootstrap = trace.named(BOOTSTRAP)
     acts = having(trace, OF_SERVERS) | trace.named(BOOTSTRAP, *ROLE_EVENTS, *MESSAGES)
+    if has_several(trace, CLUSTER):  # An observer's id then says whom it observes.
+        acts |= having(trace, (CLUSTER,))
     is_server, has_members = isin(trace.process, trace.process[acts]), having(trace, CONFIGURATIONS)
     spans = [*_cut_servers(trace, is_server, term, is_bootstrap), *_cut_observers(trace, has_members & ~is_server)]
     owner = np.full(len(trace), -1)
