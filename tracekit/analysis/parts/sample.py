@@ -47,7 +47,7 @@ def _spread(trace: Trace, size: int) -> Int64:
 
 def _examples(trace: Trace) -> Bool:
     everything, calls = np.ones(len(trace), np.bool_), client_rows(trace)
-    chosen = _first_of_each_sort(trace)
+    chosen = _first_of_each_sort(trace) | _returns_to_term_0(trace)
     for rows in (everything, *([calls] if calls.any() and not calls.all() else [])):
         chosen |= first_of_each(rows, trace.process) | last_of_each(rows, trace.process)
     for name, column in trace.columns.items():
@@ -65,6 +65,15 @@ def _examples(trace: Trace) -> Bool:
                 values.present, values.values, trace.kind, _names(trace) * (name == "fault.process")
             )
     return chosen
+
+
+def _returns_to_term_0(trace: Trace) -> Bool:
+    """The rows that show whether a server of Raft starts over, so that the run may have several clusters."""
+    term = trace.get("raft.term")
+    if term is None or term.texts is not None:
+        return np.zeros(len(trace), np.bool_)
+    first_with_state = first_of_each(term.present & (term.values > 0), trace.process)
+    return first_with_state | last_of_each(term.present & (term.values == 0), trace.process)
 
 
 def _first_of_each_sort(trace: Trace) -> Bool:
