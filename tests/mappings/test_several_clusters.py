@@ -9,7 +9,17 @@ import pytest
 
 import tracekit
 from tests.analysis.follow.compare import at_random_paces, follow
-from tests.mappings.test_systems import OVERLAP, PATRONI, TWO_LEADERS, TWO_VOTES, kraft, leader, lines, outcome
+from tests.mappings.test_systems import (
+    OVERLAP,
+    PATRONI,
+    TWO_LEADERS,
+    TWO_VOTES,
+    analyzed,
+    kraft,
+    leader,
+    lines,
+    outcome,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -77,6 +87,28 @@ def test_kraft_reads_the_votes_of_prospectives_and_followers(tmp_path: Path) -> 
     follows = f"3 FollowerState(fetchTimeoutMs=9, epoch=8, leader=1, {endpoints}, KEY, voters=[1, 2, 3])"
     assert outcome(tmp_path, kraft(2, asks, follows.replace("KEY", key(1)))) == 0
     assert outcome(tmp_path, kraft(2, asks, follows.replace("KEY", key(3)))) == {TWO_VOTES}
+    in_4_0 = asks.replace("votedKey", "retries=1, votedKey")
+    assert outcome(tmp_path, kraft(2, in_4_0, follows.replace("KEY", key(3)))) == {TWO_VOTES}
+
+
+@pytest.mark.parametrize("second_id", ["Zq-1", "Zq-2"])
+def test_a_controllers_own_file_belongs_to_the_run_of_its_server(second_id: str, tmp_path: Path) -> None:
+    layout = "[2024-03-28 TIME,500] INFO [QuorumController id=1] TEXT (org.apache.kafka.controller.QuorumController)"
+    creates, activates = "Creating new QuorumController with clusterId", "Becoming the active controller at epoch"
+    controller = lines(
+        layout, f"1 {creates} Zq-1", f"2 {activates} 3.", f"30 {creates} {second_id}", f"31 {activates} 1."
+    )
+    empty, leads = (
+        "Unattached(epoch=0, voters=[1]) from null",
+        "Leader(localId={}, epoch={}, epochStartOffset=0)".format,
+    )
+    server = kraft(1, f"1 {empty}", f"2 {leads(1, 3)}", f"30 {empty}", f"31 {leads(1, 1)}")
+    assert analyzed(tmp_path, server, controller).exit_code in (0, 3)
+    assert analyzed(tmp_path, server, controller, kraft(2, f"3 {leads(2, 3)}")).exit_code in (1, 3)
+    assert (
+        analyzed(tmp_path, server + kraft(1, f"40 {leads(1, 5)}"), controller, kraft(2, f"41 {leads(2, 5)}")).exit_code
+        == 1
+    )
 
 
 @pytest.mark.parametrize(("second_id", "expected"), [("Zq-2", 0), ("Zq-1", {TWO_LEADERS})])

@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+import random
+from pathlib import Path
+
 import pytest
 
+from tests.analysis.follow.compare import at_random_paces, follow
 from tests.analysis.parts.compare import in_parts, whole
+from tracekit.exports.jsonl import write
 from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.trace import Trace
@@ -61,6 +66,8 @@ CASES = {
     "one wiped, with a new id": (f"{NAMED}; 5 c wipe 0 cluster=y members=a,b,c; 6 c lead 1", UNKNOWN),
     "one leaves, with a new id": (f"{NAMED}; 5 c wipe 0 cluster=y members=c; 6 c lead 1", HOLDS),
     "all at term 0": (f"{OLD}; 20 a is 0; 20 b is 0; 20 c is 0; 21 b lead 1", UNKNOWN),
+    "short runs at term 0": ("0 a is 0; 0 b is 0; 0 c is 0; 1 a is 1; 1 b is 1; 1 c lead 1; 2 a is 1; "
+                             "3 a is 0; 3 b is 0; 3 c is 0; 4 a lead 1; 4 b is 1; 4 c is 1", UNKNOWN),
     "replaced much later": ("1 a lead 1; 900 b wipe 0; 901 b lead 1", UNKNOWN),
     "joined at once": ("1 a lead 1; 2 b wipe 0; 3 b lead 1", VIOLATED),
 }  # fmt: skip
@@ -84,6 +91,33 @@ def test_parts_agree_with_the_whole_run(name: str) -> None:
     assert result_of(in_parts(run(text), 2, horizon=2, check=(SAFETY,))).verdict in (expected, UNKNOWN)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("name", CASES)
+def test_a_followed_run_agrees_with_the_whole_run(name: str, tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "home"))
+    text, expected = CASES[name]
+    write(run(text), tmp_path / "run.jsonl")
+    result, _ = follow(at_random_paces([tmp_path / "run.jsonl"], random.Random(1), 6), horizon=2, check=(SAFETY,))
+    assert result[SAFETY].verdict in (expected, UNKNOWN)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("second_start", "expected"), [(0, UNKNOWN), (1, VIOLATED)])
+def test_parts_notice_a_fresh_start_in_the_middle_of_a_long_run(second_start: int, expected: Verdict) -> None:
+    builder, name = TraceBuilder(), "raft.state-machine-safety"
+    for life, start in enumerate((0, second_start)):
+        events = [{"name": "raft.state", "raft.term": term, "raft.role": "follower"} for term in (start, 1)]
+        for index in range(1, 4000):
+            entry = {"raft.apply_index": index, "raft.apply_term": 1, "raft.apply_digest": f"{life}-{index}"}
+            events.append({"name": "raft.apply", "raft.term": 1} | entry)
+        for number, event in enumerate(events):
+            for server in "abc":
+                builder.add({"process": server, "kind": "internal", "time_ns": life * 10**9 + number} | event)
+    trace = builder.build()
+    assert result_of(whole(trace, check=(name,)), name).verdict is expected
+    assert result_of(in_parts(trace, 5000, horizon=500, check=(name,)), name).verdict is expected
+
+
 def test_a_pass_says_that_it_rests_on_the_split() -> None:
     result = result_of(whole(run(CASES["all wiped"][0]), check=(SAFETY,)))
     assert any("checked separately" in assumption for assumption in result.rests_on)
@@ -99,3 +133,33 @@ def test_stragglers_of_an_earlier_cluster_are_no_certain_violation() -> None:
     name, first = "raft.term-monotonic", "1 a is 6 cluster=x; 2 a is 7 cluster=y; 3 a is 1; 4 a is 2"
     assert result_of(whole(run(first), check=(name,)), name).verdict is UNKNOWN
     assert result_of(whole(run(f"{first}; 5 a is 1"), check=(name,)), name).verdict is VIOLATED
+
+
+def restarted_clusters(draw: random.Random, start: str, buggy: int) -> Trace:
+    """Three clusters of the same servers, one after another. In the one numbered `buggy`, terms have two leaders."""
+    servers, second, events = list("abcde"[: draw.choice([3, 5])]), 0, []
+    for cluster in range(3):
+        for server in draw.sample(servers, len(servers)):
+            second += draw.choice([0, 0, 1])
+            events.append(f"{second} {server} {start} 0")
+        for term in range(1, draw.randint(2, 4)):
+            leader, *others, last = draw.sample(servers, len(servers))
+            second += draw.choice([1, 9])
+            events += [f"{second} {server} is {term} vote={leader}" for server in (leader, *others)]
+            events.append(f"{second} {leader} lead {term}")
+            second += draw.choice([0, 1, 3])
+            events.append(
+                f"{second} {last} " + (f"lead {term}" if cluster == buggy else f"learn {term} leader={leader}")
+            )
+        second += draw.choice([1, 100])
+    return run(";".join(events))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("start", "healthy"), [("wipe", HOLDS), ("is", UNKNOWN)])
+def test_random_restarts_neither_raise_an_alarm_nor_hide_a_second_leader(start: str, healthy: Verdict) -> None:
+    for seed in range(30):
+        correct = whole(restarted_clusters(random.Random(seed), start, -1), check=("raft.term-monotonic", SAFETY))
+        assert correct.verdict is healthy
+        buggy = whole(restarted_clusters(random.Random(seed), start, seed % 3), check=(SAFETY,))
+        assert result_of(buggy).verdict is VIOLATED

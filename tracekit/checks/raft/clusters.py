@@ -72,7 +72,7 @@ def _by_ids(trace: Trace, lives: Cluster) -> Iterator[Sign]:
         by_id.setdefault(life.cluster, []).append(life)
     if len(by_id.keys() - {""}) < 2:
         return
-    evidence, clusters = "the servers record different cluster ids or tests", list(by_id.values())
+    evidence, clusters = "the events have different cluster ids or are from different tests", list(by_id.values())
     if "" in by_id:
         yield Sign(clusters, evidence, f"{by_id[''][0].server} records none")
     elif _exchange_messages(trace, clusters):
@@ -162,6 +162,8 @@ def _by_fresh_starts(trace: Trace, lives: Cluster) -> Iterator[Sign]:
             continue
         if len(returned) == 1 and not _founds_anew(returned[0], new):
             continue
+        if clock and _has_old_life(new, returned):
+            continue
         if _pause(old, new) < -_clock_error(clock) or _exchange_messages(trace, (old, new)):
             continue
         doubt = _doubt_servers(old, returned) or _doubt_order(old, new, returned, clock)
@@ -171,6 +173,13 @@ def _by_fresh_starts(trace: Trace, lives: Cluster) -> Iterator[Sign]:
 def _founds_anew(life: Life, new: Cluster) -> bool:
     """Whether a single server was reset on purpose, and not while others were running."""
     return life.is_bootstrapped and all(other.since >= life.born for other in new)
+
+
+def _has_old_life(new: Cluster, returned: Cluster) -> bool:
+    """Whether the cut is too early: a server is active before any returns, and is then wiped like them."""
+    first_return = min(life.born for life in returned)
+    early = {life.server for life in new if life.since < first_return}
+    return any(life.server in early and life.since >= first_return for life in new)
 
 
 def _divide_in_time(lives: Cluster) -> Iterator[tuple[Cluster, Cluster]]:
