@@ -49,14 +49,16 @@ KRAFT = {
     "[QuorumController id=2] In the new epoch 7, the leader is 1.": "controller-2 learn_leader leader=1 term=7",
     "[QuorumController id=2] Becoming the active controller at epoch 7, next write offset 4.":
         "controller-2 learn_leader leader=2 term=7",
-    "[QuorumController id=2] Creating new QuorumController with clusterId Zq-1 (org)": "controller-2 state cluster=Zq-1",
+    "[QuorumController id=2] Creating new QuorumController with clusterId Zq-1 (org)":
+        "controller-2 state cluster=Zq-1",
     f"{TO} Unattached(epoch=7)|[QuorumController id=2] Creating new QuorumController with clusterId Zq-1.":
         "2 state cluster=Zq-1",
     "[BrokerLifecycleManager id=2] Incarnation x of broker 2 in cluster Zq-1 is now STARTING.": "2 state cluster=Zq-1",
 }  # fmt: skip
 NODE, BRAFT, LAST = "Node <g/a:1>", "node.cpp:7] node g:a:1:0", "lastLogId=LogId [index=0, term=0]"
 JRAFT = {
-    f"{NODE} init, term=0, {LAST}, conf=a:1,b:1, oldConf=.": "a:1 bootstrap group=g members=a:1,b:1 role=follower term=0",
+    f"{NODE} init, term=0, {LAST}, conf=a:1,b:1, oldConf=.":
+        "a:1 bootstrap group=g members=a:1,b:1 role=follower term=0",
     f"{NODE} init, term=7, {LAST}, conf=, oldConf=.": "a:1 restart group=g role=follower term=7",
     f"{NODE} term 7 start preVote.": "a:1 state group=g role=pre-candidate term=7",
     f"{NODE} start vote and grant vote self, term=7.": "a:1 state group=g role=pre-candidate term=7",

@@ -54,6 +54,12 @@ def test_a_header_separates_tests_but_hides_no_bug_within_one(runner: str, tmp_p
     assert exit_code(tmp_path, text + election(3)) == 1
 
 
+@pytest.mark.parametrize("ending", ["\r\n", "\r", " \t\n"])
+def test_a_header_is_read_with_any_line_ending(ending: str, tmp_path: Path) -> None:
+    text = f"=== RUN   TestA\n{election(1)}=== RUN   TestB\n{election(2)}"
+    assert exit_code(tmp_path, text.replace("\n", ending)) == 0
+
+
 def test_parallel_tests_make_a_violation_unknown(tmp_path: Path) -> None:
     assert exit_code(tmp_path, "=== CONT  TestA\n=== CONT  TestB\n" + election(1) + election(2)) == 3
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import NamedTuple
 
-END = r"(?=\r?$)"
+END = r"[ \t]*(?=\r?$)"
 HEADERS = {
     "go": rf"=== RUN +(\S+){END}",
     "go resumes": rf"=== CONT +(\S+){END}",
@@ -49,7 +49,8 @@ def _any_header() -> re.Pattern[bytes]:
 
 def strip_headers(data: bytes) -> tuple[bytes, list[Header]]:
     """Returns a text without what test runners wrote, but with the same line numbers, and their lines."""
-    text, sorts = b"\n" + data, list(HEADERS)
+    lines = data if b"\n" in data else data.replace(b"\r", b"\n")
+    text, sorts = b"\n" + lines, list(HEADERS)
     headers: list[Header] = []
     kept, line, done = [], 0, 0
     for match in _any_header().finditer(text):

@@ -33,6 +33,7 @@ def run(text: str) -> Trace:
 OLD = "1 a lead 1; 1 b is 1 vote=a; 1 c is 1 vote=a"
 WIPED = f"{OLD}; 20 a wipe 0; 20 b wipe 0; 20 c wipe 0"
 NAMED = "1 a lead 1 cluster=x; 1 b is 1 cluster=x; 1 c is 1 cluster=x"
+SHORT = "0 a is 0; 0 b is 0; 0 c is 0; 1 a is 1; 1 b is 1; 1 c lead 1; 2 a is 1"
 ALONE = "0 a wipe 0 members=a; 1 a lead 1 members=a"
 CASES = {
     "other id": ("1 a lead 1 cluster=x; 1 b lead 1 cluster=y", HOLDS),
@@ -66,8 +67,7 @@ CASES = {
     "one wiped, with a new id": (f"{NAMED}; 5 c wipe 0 cluster=y members=a,b,c; 6 c lead 1", UNKNOWN),
     "one leaves, with a new id": (f"{NAMED}; 5 c wipe 0 cluster=y members=c; 6 c lead 1", HOLDS),
     "all at term 0": (f"{OLD}; 20 a is 0; 20 b is 0; 20 c is 0; 21 b lead 1", UNKNOWN),
-    "short runs at term 0": ("0 a is 0; 0 b is 0; 0 c is 0; 1 a is 1; 1 b is 1; 1 c lead 1; 2 a is 1; "
-                             "3 a is 0; 3 b is 0; 3 c is 0; 4 a lead 1; 4 b is 1; 4 c is 1", UNKNOWN),
+    "short runs at term 0": (f"{SHORT}; 3 a is 0; 3 b is 0; 3 c is 0; 4 a lead 1; 4 b is 1; 4 c is 1", UNKNOWN),
     "replaced much later": ("1 a lead 1; 900 b wipe 0; 901 b lead 1", UNKNOWN),
     "joined at once": ("1 a lead 1; 2 b wipe 0; 3 b lead 1", VIOLATED),
 }  # fmt: skip
