@@ -116,7 +116,7 @@ def test_the_two_policies(execution: Execution, declared: list[bool], assumed: l
     timeline = Timeline(execution)
     ticks = timeline.named("tick")
     assert timeline.records(ticks).tolist() == declared
-    assert timeline.assumed_whole.records(ticks).tolist() == assumed
+    assert timeline.assumed_whole.processes.tolist() == assumed
 
 
 def test_a_whole_log_proves_nothing_about_a_sort_of_event_that_it_never_records() -> None:

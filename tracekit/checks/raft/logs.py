@@ -294,8 +294,9 @@ class Logs:
     @cached_property
     def settled(self) -> Bool:
         """By position, whether the log also stayed as rebuilt until the process's next event, or its end."""
-        unrecorded = (self._receipts_unrecorded_from <= len(self.log))[self.raft.process]
-        stale = np.where(np.append(self.raft.first[1:], True), unrecorded, np.append(self.stale[1:], True))
+        may_go_on = (self._receipts_unrecorded_from <= len(self.log)) | self.raft.assumed_whole.may_end_early
+        is_last = np.append(self.raft.first[1:], True)
+        stale = np.where(is_last, may_go_on[self.raft.process], np.append(self.stale[1:], True))
         settled: Bool = (self._next_confirmation > 0) | ((self._next_confirmation == 0) & self._records & ~stale)
         return settled
 

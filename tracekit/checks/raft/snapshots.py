@@ -83,8 +83,11 @@ def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
     highest_seen = np.where(same_group & (last >= starts), known[np.maximum(last, 0)], -1)
     others = answer((highest_seen >= snapshots.index[installed][:, None]).any(axis=1))
     runs = raft.members[raft.members < len(raft.trace.processes)]
-    has_partial_log = raft.count_by_section(runs[~raft.assumed_whole.processes[runs]]) > 0
-    doubt = has_partial_log[snapshots.group[installed]] | bool(logs.past.why_no_order or not logs.past.whole)
+    has_partial_log = raft.count_by_section(runs[~raft.assumed_whole.intact[runs]]) > 0
+    doubt = has_partial_log[snapshots.group[installed]] | ~logs.past.is_whole(snapshots.at[installed])
+    if not logs.past.by_messages:  # Then the past may include what followed the last line of a log.
+        ended = ~raft.assumed_whole.reaches(runs, snapshots.at[installed][:, None])
+        doubt |= (ended & same_group[:, runs]).any(axis=1)
     # The snapshot may have come by an unrecorded route, or from a process that does not record its commits.
     sent = raft.execution.messages.send_of[raft.rows[snapshots.at[installed]]]
     sender = np.where(sent >= 0, raft.positions[sent], 0)

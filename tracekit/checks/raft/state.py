@@ -116,7 +116,7 @@ class ServerStates(Timeline):
         shows = self.shows_in_run(events)
         if self.gaps.declared_all and self.sections.agree(self.count_by_section(np.flatnonzero(shows)) > 0):
             shows = shows | self.among(self.gaps.declared_all)
-        return self.assumed_whole.processes & shows
+        return self.assumed_whole.intact & shows
 
     def unless_deferred(self, at: Int64, answers: Answers) -> Answers:
         """Turns NO into MAYBE at the events that another part of the run judges, since their past is not all here."""

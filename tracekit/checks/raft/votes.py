@@ -108,16 +108,34 @@ def may_have_voted(raft: ServerStates, won: Leaders) -> Bool:
     """Shape (elections, names): who may have voted for the winner without a record of it.
 
     A process that records its votes is ruled out if the winner records every response since it became a candidate. If
-    no responses are recorded at all, it is ruled out if its log begins in an earlier term.
+    no responses are recorded at all, it is ruled out if its log begins in an earlier term and reaches the election.
     """
     responses, records = raft.named(RESPONSE), raft.records_in_run(lambda view: view.present("raft.vote"))
+    ended = ~_log_reaches_election(raft, won)
     if raft.sections.any(responses):
-        return ~records | ~_all_votes_recorded(raft, won)[:, None]
+        shows_receipts = raft.shows_in_run(lambda view: view.named(RESPONSE) & view.kind(Kind.RECEIVE))
+        unseen = ended & ~shows_receipts[won.process][:, None]
+        return ~records | unseen | ~_all_votes_recorded(raft, won)[:, None]
     known = np.flatnonzero(raft.term >= 0)[::-1]
     first_term = np.full(len(raft.names), np.iinfo(np.int64).max)
     first_term[raft.process[known]] = raft.term[known]
     silent = ~(records & raft.assumed_whole.records_receipts(REQUEST, RESPONSE)) | (first_term >= won.term[:, None])
-    return silent | _may_repeat_its_vote(raft, won)
+    return silent | ended | _may_repeat_its_vote(raft, won)
+
+
+def _log_reaches_election(raft: ServerStates, won: Leaders) -> Bool:
+    """Shape (elections, names): who cannot have voted for the winner after the last line of its log."""
+    policy, everyone = raft.assumed_whole, np.arange(len(raft.names))
+    return policy.reaches(everyone, won.at[:, None]) | ends_unable_to_vote(raft, won)
+
+
+def ends_unable_to_vote(raft: ServerStates, won: Leaders) -> Bool:
+    """Shape (elections, names): whose log ends in a later term, or with a vote for another candidate in this one."""
+    last = raft.assumed_whole.last
+    term = np.where(last >= 0, raft.term[last], -1)
+    for_another = (raft.vote[last] >= 0) & (raft.vote[last] != won.process[:, None])
+    unable: Bool = (term > won.term[:, None]) | ((term == won.term[:, None]) & for_another)
+    return unable
 
 
 def _may_repeat_its_vote(raft: ServerStates, won: Leaders) -> Bool:

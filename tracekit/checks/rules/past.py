@@ -81,8 +81,11 @@ class Past:
         self.by_messages = messages_only or (sound and not unrecorded) or not self._has_index
         alone = self.by_messages and not any_matched and sections.agree(timeline.count_by_section(members) <= 1)
         self.whole = sound or alone or not self.by_messages
+        self._from_cut_ends = np.empty(0, np.int64)
+        if not self.whole and any_matched and not requests_unrecorded:
+            self._from_cut_ends = self._only_from_cut_ends(unclear)
         self.unrecorded_responses = unrecorded if self.by_messages and not alone else ()
-        limit = np.where(timeline.assumed_whole.processes, len(timeline.rows) + 1, 0)
+        limit = np.where(timeline.assumed_whole.intact, len(timeline.rows) + 1, 0)
         self.receipts_unrecorded_from = np.minimum.reduce(
             [limit, *(timeline.assumed_whole.receipts_unrecorded_from(name) for name in responses.values())]
         )
@@ -93,6 +96,27 @@ class Past:
         elif not self.whole and not any_matched:
             sentence = "no message could be matched (message), and no total order (index) is recorded"
             self.why_no_order = Statement(Why.ORDER_UNKNOWN, sentence)
+
+    def _only_from_cut_ends(self, unclear: Int64) -> Int64:
+        """The positions of the unclear rows, if all are receives whose sends followed the end of a log; else none."""
+        timeline = self.timeline
+        at = timeline.positions[unclear]
+        if timeline.sections.any(at[~timeline.assumed_whole.sent_after_end[at]]):
+            return at[:0]
+        return np.sort(at)
+
+    def is_whole(self, at: Int64) -> Bool:
+        """Whether no missing message could add to the past of each event.
+
+        A message that was sent after the last line of a log matters only to the events that follow its receipt.
+        """
+        timeline, receives = self.timeline, self._from_cut_ends
+        if self.whole or not len(receives):
+            return np.full(len(at), self.whole)
+        firsts = receives[np.unique(timeline.process[receives], return_index=True)[1]]
+        follows = timeline.execution.happens_before.precedes(timeline.rows[firsts], timeline.rows[at][:, None])
+        is_whole: Bool = ~follows.any(axis=1) & ~isin(at, firsts)
+        return is_whole
 
     def _is_unrecorded(self, request: str, response: str) -> bool:
         run = self.timeline.trace.whole
@@ -181,4 +205,4 @@ class Past:
         silently.
         """
         missed = self._may_lack_receipts(at) & ~self._by_index(at)
-        return unless(missed | (not self.whole) | bool(self.unrecorded_responses), answers)
+        return unless(missed | ~self.is_whole(at) | bool(self.unrecorded_responses), answers)

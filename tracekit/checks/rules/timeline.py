@@ -92,7 +92,7 @@ class Timeline:
     def records_in_run(self, events: Callable[[Self], Bool]) -> Bool:
         """Like `AssumedWhole.records`, but events in other parts of the run count too."""
         shown = self.in_run(lambda view: view.shows(events(view)))
-        return self.assumed_whole.processes & (shown | (self.among(self.gaps.declared_all) & shown.any()))
+        return self.assumed_whole.intact & (shown | (self.among(self.gaps.declared_all) & shown.any()))
 
     # Columns
 
