@@ -35,7 +35,7 @@ def did_before(transactions: Transactions, decisions: Acts, members: Members, ac
         reports = transactions.reports(act, members.txn)
         heard = transactions.past.did(members, reports[reports.value == value], "txn", "process") == YES
         late = (members.process == made.process) | would_know(transactions, made, act)
-        late &= transactions.assumed_whole.processes[members.process]
+        late &= transactions.assumed_whole.intact[members.process]
         if transactions.by_column:  # A message about another transaction may have followed the act.
             case, of = members.join(alike, "txn", "process")
             late[case[~_surely_after(transactions, alike.at[of], members.at[case])]] = False
@@ -45,7 +45,7 @@ def did_before(transactions: Transactions, decisions: Acts, members: Members, ac
         shown = whole[members.process] | members.among(decisions[~repeats(transactions, decisions)], "txn")
         # So does its own log, if that has both its vote and its decision.
         shown |= (members.process == made.process) & members.among(transactions.done[VOTE], "txn", "process")
-        never = shown & would_record(transactions, members, act)
+        never = shown & would_record(transactions, members, act, before=members.at)
         answers[unseen] = answer(heard, heard | np.where(recorded, late, never))
     return answers
 
@@ -70,7 +70,7 @@ def had_yes_vote(transactions: Transactions, decisions: Acts, members: Members) 
 def failed_before(transactions: Transactions, members: Members, up: Bool) -> Answers:
     """Whether each participant failed between its yes vote and the decision.
 
-    up: whether the absence of a recorded failure proves that there was none.
+    up: whether the absence of a recorded failure proves that there was none, as far as its log goes.
     """
     since = np.searchsorted(transactions.process, members.process)  # Without a yes vote, from its first event.
     votes = transactions.done[VOTE]
@@ -81,7 +81,8 @@ def failed_before(transactions: Transactions, members: Members, up: Bool) -> Ans
     crash = np.append(crashes, NOT_KNOWN)[np.searchsorted(crashes, since)]
     failed = (crash >= 0) & (transactions.process[crash] == members.process)
     failed[failed] = ~_surely_after(transactions, crash[failed], members.at[failed])
-    answers = np.where(failed, YES, answer(False, up))
+    is_known = up & transactions.assumed_whole.reaches(members.process, members.at)
+    answers = np.where(failed, YES, answer(False, is_known))
     if transactions.by_column:  # A message about another transaction may show that the crash came later.
         at = np.flatnonzero(failed)
         answers[at[~_surely_after(transactions, members.at[at], crash[at])]] = MAYBE
@@ -126,11 +127,13 @@ def would_know(transactions: Transactions, decisions: Acts, act: Act) -> Bool:
     collects = transactions.coordinator[decisions.txn] == decisions.process
     collects |= decisions.among(transactions.reports(act, decisions.txn), "txn", process="listener")
     knows: Bool = records[decisions.process] & collects & ~repeats(transactions, decisions)
-    return knows & transactions.past.whole
+    return knows & transactions.past.is_whole(decisions.at)
 
 
-def would_record(transactions: Transactions, parties: Parties, act: Act, acts: Acts | None = None) -> Bool:
-    """Whether each process would have recorded this act for its transaction.
+def would_record(
+    transactions: Transactions, parties: Parties, act: Act, acts: Acts | None = None, *, before: Int64 | None = None
+) -> Bool:
+    """Whether each process would have recorded this act for its transaction, at any time or `before` an event.
 
     That takes three things. It records the act, in the same role, at every sort of event (`Act.events`) at which any
     process in that role does (among `acts`, by default all). It records the receipt of every message that prompts the
@@ -143,7 +146,9 @@ def would_record(transactions: Transactions, parties: Parties, act: Act, acts: A
     for name in act.events:
         records &= _records_receipts(transactions, name)[parties.process]
     reports = parties.among(transactions.reports(act, parties.txn), "txn", "process")
-    return records & transactions.assumed_whole.processes[parties.process] & ~reports
+    policy = transactions.assumed_whole
+    goes_on = policy.processes[parties.process] if before is None else policy.reaches(parties.process, before)
+    return records & policy.intact[parties.process] & goes_on & ~reports
 
 
 def _shows_receipts(transactions: Transactions, name: str) -> Bool:
@@ -162,7 +167,7 @@ def _records_receipts(transactions: Transactions, name: str) -> Bool:
         return isin(np.arange(len(run.names)), receivers) | bool(anyone)
 
     shown = transactions.in_run(lambda run: run.shows(run.named(name) & run.kind(Kind.RECEIVE)))
-    return (transactions.assumed_whole.processes & shown) | (records & ~transactions.in_run(addressed))
+    return (transactions.assumed_whole.intact & shown) | (records & ~transactions.in_run(addressed))
 
 
 UNKNOWN, COORDINATES, PARTICIPATES = range(3)

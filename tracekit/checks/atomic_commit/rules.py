@@ -212,7 +212,7 @@ def commit_when_possible(transactions: Transactions) -> Finding:
     passed_on = aborts[~aborts.among(made, "txn")]  # The original decider does not record it.
     voters = transactions.members(made)
     had_vote = had_yes_vote(transactions, made, voters)
-    failed = failed_before(transactions, voters, transactions.assumed_whole.processes[voters.process])
+    failed = failed_before(transactions, voters, transactions.assumed_whole.intact[voters.process])
     knew, no_failure = _all(made, voters, had_vote), _all(made, voters, YES - failed)
     no_failure[transactions.lost_message(made)] = NO
     # A process that had all the votes may have heard of an abort by one that did not.

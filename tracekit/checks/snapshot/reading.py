@@ -314,6 +314,8 @@ class Snapshots(Timeline):
         vague = happened.copy()
         vague[self.notes[sort].at] = False
         known: Bool = self.assumed_whole.records(happened) & ~isin(np.arange(len(self.names)), self.process[vague])
+        if self.ended:  # Then rules also miss events that would have come after a process's last line.
+            known &= self.assumed_whole.processes
         return known & self.started if event.first else known
 
     @cached_property
@@ -343,7 +345,7 @@ class Snapshots(Timeline):
         under_way[self.lost] = False
         sends = isin(c.sender, sent.sender[~sent.stray]) & ~isin(c.sender, sent.sender[sent.stray])
         receives = isin(c.receiver, sent.receiver[received]) & ~isin(c.receiver, sent.receiver[under_way])
-        whole_log = self.assumed_whole.processes
+        whole_log = self.assumed_whole.intact
         whole: Bool = sends & receives & whole_log[c.sender] & whole_log[c.receiver]
         return whole
 
