@@ -177,7 +177,7 @@ def test_voters_nobody_recorded_may_have_stored_it() -> None:
     assert events.check("leader-quorum").verdict is Verdict.UNKNOWN
 
 
-def test_without_messages_and_total_order_quorums_are_unknown() -> None:
+def test_without_messages_and_total_order_only_the_quorum_of_votes_is_decided() -> None:
     events = Events("n1", "n2")
     events("n1", "become_candidate", term=1, role="candidate", vote="n1")
     events("n2", "state", term=1, vote="n1")
@@ -187,7 +187,7 @@ def test_without_messages_and_total_order_quorums_are_unknown() -> None:
     result = events.check("commit-quorum")
     assert "message" in result.reasons[0]
     assert "index" in result.reasons[0]
-    assert events.check("leader-quorum").verdict is Verdict.UNKNOWN
+    assert events.check("leader-quorum").verdict is Verdict.HOLDS
 
 
 @pytest.mark.parametrize(("late", "verdict"), [(False, Verdict.HOLDS), (True, Verdict.VIOLATED)])

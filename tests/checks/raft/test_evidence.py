@@ -40,7 +40,7 @@ ELECTIONS = {
         a raft.become_leader                  raft.role=leader  index=5
         c raft.state                          raft.term=0 raft.vote=""  index=8
     """),
-    "numbers that every process counts for itself order nothing": ("leader-quorum", UNKNOWN, """
+    "numbers that every process counts for itself order nothing": ("leader-quorum", HOLDS, """
         a raft.become_candidate  raft.term=1 raft.role=candidate raft.vote=a  index=1
         a raft.become_leader     raft.role=leader  index=2
         b raft.init              raft.term=0 raft.vote=""  index=1

@@ -190,13 +190,15 @@ class TestSnapshots:
         events.message("n2", "n1", "install_snapshot", snapshot_index=1, snapshot_term=1)
         assert not anomalies(events.check("snapshot-safety"))
 
-    @pytest.mark.parametrize("coverage", [{}, {"n1": {"start": True, "end": False}}])
-    def test_what_nobody_is_known_to_have_committed(self, coverage: dict[str, Any]) -> None:
+    @pytest.mark.parametrize(
+        ("coverage", "proven"), [({}, True), ({"n1": {"end": False}}, True), ({"n1": {"start": False}}, False)]
+    )
+    def test_what_nobody_is_known_to_have_committed(self, coverage: dict[str, Any], proven: bool) -> None:
         events = Events("n1", "n2", run=Run(n=2, coverage=coverage))
         events.message("n1", "n2", "install_snapshot", {"commit": 0}, snapshot_index=3, snapshot_term=1)
         result = events.check("snapshot-safety")
-        assert result.verdict is (Verdict.UNKNOWN if coverage else Verdict.VIOLATED)
-        assert anomalies(result) == ["snapshot-of-uncommitted"] * (not coverage)
+        assert result.verdict is (Verdict.VIOLATED if proven else Verdict.UNKNOWN)
+        assert anomalies(result) == (["snapshot-of-uncommitted"] if proven else [])
 
     def test_two_logs_with_its_last_entry_leave_it_open_which_one_it_is(self) -> None:
         events = Events("n1", "n2", "n3")

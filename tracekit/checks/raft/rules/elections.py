@@ -14,11 +14,12 @@ from tracekit.checks.raft.rules.common import (
     VOTE,
     raft_rule,
 )
+from tracekit.checks.raft.shown_votes import VOTES_ARRIVED, records_vote_messages, voted_by_states
 from tracekit.checks.raft.state import Leaders
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.raft.votes import Votes, may_have_voted, votes_in_responses
 from tracekit.checks.rules.answers import YES, unless
-from tracekit.checks.rules.rule import Finding, one
+from tracekit.checks.rules.rule import Finding, every, one
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
@@ -125,9 +126,13 @@ def leader_quorum(raft: Raft) -> Finding:
         return Finding(
             0, reasons=(Statement(Why.EVENTS_MISSING, "every leader was already leading when its log began"),)
         )
-    votes = raft.votes + votes_in_responses(raft, Kind.RECEIVE)
-    voted = raft.past_votes.who_did(won, votes, "voter", "term", process="candidate")
-    voted = unless(may_have_voted(raft, won), voted)
+    by_messages = records_vote_messages(raft)
+    if by_messages:
+        votes = raft.votes + votes_in_responses(raft, Kind.RECEIVE)
+        voted = raft.past_votes.who_did(won, votes, "voter", "term", process="candidate")
+        voted = unless(may_have_voted(raft, won), voted)
+    else:
+        voted = voted_by_states(raft, won, raft.votes)
     alone = ~won.among(raft.votes, "term", process="voter")  # A candidate votes for itself.
     voted[np.flatnonzero(alone), won.process[alone]] = YES
 
@@ -147,5 +152,12 @@ def leader_quorum(raft: Raft) -> Finding:
             missing=f"another server votes for {name} in term {term}" if len(names) + 1 == group.needed else "",
         )  # fmt: skip
 
-    why = Statement(Why.EVENTS_MISSING, "the votes are not recorded")
-    return raft.by_quorum(won, voted, raft.past_votes, describe, why, method="votes before each election")
+    if by_messages:
+        why = Statement(Why.EVENTS_MISSING, "the votes are not recorded")
+        return raft.by_quorum(won, voted, raft.past_votes, describe, why, method="votes before each election")
+    if raft.voters.reason and raft.sections.any(won.at):
+        return Finding(0, reasons=(raft.voters.reason,))
+    answers = raft.unless_deferred(won.at, raft.voters.quorum(won.at, voted))
+    why = Statement(Why.EVENTS_MISSING, "the votes are not recorded, or only after the election")
+    rests_on = (*raft.voters.rests_on, VOTES_ARRIVED)
+    return every(won, answers, describe, why, rests_on=rests_on, method="votes that the servers' states show")

@@ -1,0 +1,83 @@
+"""Votes in a run that records no vote messages, so that only the servers' states show them.
+
+Other messages say nothing about when a vote reached its candidate. So a vote counts towards a quorum unless the
+recording puts it after the election.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64
+from tracekit.base.statements import Assumed, Statement
+from tracekit.checks.raft.state import Leaders, ServerStates
+from tracekit.checks.raft.votes import REQUEST, RESPONSE, Votes, ends_unable_to_vote, may_have_voted
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.trace.schema import Kind
+
+VOTES_ARRIVED = Statement(
+    Assumed.ORDER, "no vote messages are recorded, so a vote that a server's state shows counts as received"
+)
+
+
+def records_vote_messages(raft: ServerStates) -> bool:
+    """Whether the run records a response to a request for votes, or the receipt of such a request."""
+
+    def are_vote_messages(view: ServerStates) -> Bool:
+        return view.named(RESPONSE) | (view.named(REQUEST) & view.kind(Kind.RECEIVE))
+
+    if raft.sample is not None and are_vote_messages(raft.sample).any():
+        return True
+    return raft.sections.any(are_vote_messages(raft))
+
+
+def voted_by_states(raft: ServerStates, won: Leaders, votes: Votes) -> Answers:
+    """Shape (elections, names): whether each server had voted for the winner."""
+    is_unrecorded = may_have_voted(raft, won) | ~_is_seen_long_enough(raft, won)
+    voted = np.where(is_unrecorded, MAYBE, NO)
+    election, vote = won.join(votes, "term", process="candidate")
+    shown = _is_in_time(raft, votes.at[vote], won.at[election])
+    np.maximum.at(voted, (election, votes.voter[vote]), shown)
+    return voted
+
+
+def _is_seen_long_enough(raft: ServerStates, won: Leaders) -> Bool:
+    """Shape (elections, names): whose vote, if it came in time, would not lie beyond the last line that is here.
+
+    Logs that nothing orders may cover different periods, and a part of a run ends where it was cut.
+    """
+    is_ordered = raft.one_recorder or raft.sections.any(raft.execution.messages.send_of >= 0)
+    if is_ordered and raft.trace.outline is None:
+        return np.ones((len(won), len(raft.names)), np.bool_)
+    goes_past = raft.assumed_whole.goes_past(np.arange(len(raft.names)), won.at[:, None])
+    return goes_past | ends_unable_to_vote(raft, won)
+
+
+def _is_in_time(raft: ServerStates, vote: Int64, election: Int64) -> Answers:
+    """Whether each vote was cast before its election, given the event that first shows it."""
+    is_late = _follows(raft, vote, election)
+    # A report of the state shows a vote that was cast at some time since the server's previous line.
+    is_report = raft.named("raft.state")[vote] | raft.first[vote]
+    was_late_before = ~raft.first[vote] & _follows(raft, vote - 1, election)
+    is_surely_late = is_late & (~is_report | was_late_before)
+    if not len(raft.time_rank):
+        is_late |= _has_later_timestamp(raft, vote, election)
+    return np.where(is_surely_late, NO, np.where(is_late, MAYBE, YES))
+
+
+def _follows(raft: ServerStates, later: Int64, earlier: Int64) -> Bool:
+    """Whether each event is known to follow its counterpart, by messages or by one clock."""
+    follows: Bool = raft.execution.happens_before.precedes(raft.rows[earlier], raft.rows[later])
+    if len(raft.time_rank):
+        follows |= raft.time_rank[earlier] < raft.time_rank[later]
+    return follows
+
+
+def _has_later_timestamp(raft: ServerStates, later: Int64, earlier: Int64) -> Bool:
+    """The servers' clocks may differ, so this prevents a pass but proves no violation."""
+    time = raft.trace.get("time_ns")
+    if time is None or time.texts is not None:
+        return np.zeros(len(later), np.bool_)
+    first, second = raft.rows[earlier], raft.rows[later]
+    is_later: Bool = time.has(first) & time.has(second) & (time.values[second] > time.values[first])
+    return is_later & (raft.process[later] != raft.process[earlier])
