@@ -42,10 +42,11 @@ def bag(state: tuple[Any, ...], f: str, argument: Any, answers: list[Any] | None
     return [state if f == "peek" else state[:place] + state[place + 1 :] for place in places]
 
 
-def counter(state: int, f: str, argument: Any, answers: list[Any] | None) -> list[Any]:
+def counter(state: int | None, f: str, argument: Any, answers: list[Any] | None) -> list[Any]:
+    """The state is None until the first update. Such a counter reads as nil or as 0."""
     if f == "read":
-        return [state] if fits(state, answers) else []
-    return [state + {"inc": 1, "dec": -1}.get(f, 1) * (1 if argument is None else argument)]
+        return [state] if fits(state, answers) or fits(state or 0, answers) else []
+    return [(state or 0) + {"inc": 1, "dec": -1}.get(f, 1) * (1 if argument is None else argument)]
 
 
 def members(state: tuple[Any, ...], f: str, argument: Any, answers: list[Any] | None) -> list[Any]:
@@ -79,7 +80,7 @@ def log(state: tuple[Any, ...], f: str, argument: Any, answers: list[Any] | None
 
 
 OBJECTS: dict[str, tuple[Any, After]] = {
-    "counter": (0, counter),
+    "counter": (None, counter),
     "set": ((), members),
     "queue": ((), container("enqueue", lambda s: 0)),
     "bag": ((), bag),

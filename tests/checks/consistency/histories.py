@@ -64,7 +64,7 @@ def call(model: str, rng: random.Random, values: Sequence[int], f: str) -> tuple
     """An argument and an answer for a call of a model."""
     value = rng.choice(values)
     if model == "counter":
-        return (value if f == "add" else None), (rng.choice((-1, 0, 1, 2, value)) if f == "read" else None)
+        return (value if f == "add" else None), (rng.choice((None, -1, 0, 1, 2, value)) if f == "read" else None)
     if f == "read" and model in ("set", "log"):
         members = [rng.choice(values) for _ in range(rng.randint(0, 3))]
         return None, sorted(set(members)) if model == "set" else members

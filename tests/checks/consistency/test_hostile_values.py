@@ -79,7 +79,7 @@ def test_a_read_may_see_the_older_of_two_overlapping_writes() -> None:
     ("model", "calls"),
     [
         ("counter", [("add", 1.5, 1.5), ("read", None, 1.5)]),
-        ("counter", [("add", 1, 1), ("read", None, None)]),
+        ("counter", [("add", 1, 1), ("read", None, [1])]),
         ("counter", [("increment", None, None), ("read", None, "1")]),
         ("counter", [("add", 1, 1), ("add", None, None)]),
         ("priority-queue", [("insert", "b", "b"), ("poll", None, "b")]),

@@ -313,6 +313,12 @@ class _Counter:
         answer: Any = calls.values.value(int(calls.answered[read]))
         done, open_ = a.end < a.start[read], (a.end >= a.start[read]) & (a.start <= a.end[read])
         total = int(by[done].sum()) + self.initial
+        updates = np.flatnonzero(done & ~_are(subhistories, "read"))
+        if answer is None:  # The counter may not exist before its first update.
+            if not len(updates) and not self.initial:
+                return None
+            text = f"{subhistories.history.did(a.operation[read])}, but the acknowledged updates add up to {total}."
+            return broken_by(subhistories, "lost-updates", text, [*updates[-3:].tolist(), read], breaks=read)
         sums = self.subset_sums(by[open_])
         if sums is None:
             low, high = (total + int(side(by[open_], 0).sum()) for side in (np.minimum, np.maximum))

@@ -12,7 +12,7 @@ from functools import cache, cached_property
 import numpy as np
 
 from tracekit.base import shell
-from tracekit.base.arrays import unique
+from tracekit.base.arrays import isin, unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.plugins import installed
 from tracekit.base.statements import Assumed, Statement, Why
@@ -255,8 +255,17 @@ def fitting_models(operations: Operations) -> list[str]:
         return ["redis"]
     fitting = [m for m in fitting if m.name not in {stronger.weaker for stronger in fitting}]
     fitting = [m for m in fitting if len(fitting) == 1 or _answers(operations, m)]
+    if MODELS["set"] in fitting and MODELS["counter"] in fitting and _has_read_result(operations):
+        fitting.remove(MODELS["counter"])  # Every read returned nil, so nothing speaks for numbers.
     cells = [m.name for m in fitting if m.make is None][:1]
     return [*cells, *(m.name for m in fitting if m.make is not None and not (cells and recorded <= {"read", "get"}))]
+
+
+def _has_read_result(operations: Operations) -> bool:
+    f = operations.f
+    assert f is not None, "calls were recorded"
+    reads = f.present & isin(f.values, [f.code("read"), f.code("get")])
+    return bool((reads & (operations.outcome == Outcome.OK)).any())
 
 
 def has_known_call(operations: Operations) -> bool:

@@ -69,20 +69,51 @@ COUNTING = {
 _UPDATES = frozenset({"add", "increment", "decrement"})
 
 
+UNTOUCHED, UPDATED = "\0untouched", "\0updated"
+"""The states of a counter at 0 that was never updated and may not exist yet, and of an updated one of unknown count."""
+
+
+def _count(state: Any) -> int | None:
+    """The count in a state of `_counter`; None if it is unknown."""
+    count = state[0] if isinstance(state, tuple) else state
+    if count == UNTOUCHED:
+        return 0
+    return None if count == UPDATED else count
+
+
+def _initial_count(value: Any) -> int | str:
+    return _integer(value) or UNTOUCHED
+
+
+def _read_counter(state: Any, answer: Any) -> Any:
+    """A counter that was never updated reads as nil or as 0."""
+    if answer is UNKNOWN:
+        return state
+    if state in (None, UNTOUCHED) and not answer:
+        return UNTOUCHED
+    count = _count(state)
+    if count is None:
+        return Refused("the counter had been updated") if answer is None else answer
+    if count == answer:
+        return state
+    if answer is None and not count:
+        return Refused("the counter had been updated, and was 0")
+    return Refused(f"the counter was {count}")
+
+
 def _counter(state: Any, f: str, argument: Any, answer: Any, *, returns: tuple[str, ...]) -> Any:
-    """The state is the count, or None if that is unknown.
+    """The state is the count, `UNTOUCHED`, `UPDATED`, or None if nothing is known.
 
     returns: which counts an update may return, ``new`` or ``old``. A counter keeps to one of them, so from its first
         such response on, the state is the pair of the count and that choice.
     """
-    count, *chosen = state if isinstance(state, tuple) else (state,)
-    by = 0 if f == "read" else (1 if argument is None else argument) * (-1 if f == "decrement" else 1)
-    if f == "read" and answer is not UNKNOWN:
-        if count not in (None, answer):
-            return Refused(f"the counter was {count}")
-        return (answer, *chosen) if chosen else answer
+    if f == "read":
+        return _read_counter(state, answer)
+    count = _count(state)
+    chosen = state[1:] if isinstance(state, tuple) else ()
+    by = (1 if argument is None else argument) * (-1 if f == "decrement" else 1)
     if not _number(answer) or not returns:
-        after = None if count is None else count + by
+        after = UPDATED if count is None else count + by
         return (after, *chosen) if chosen else after
     before = {kind: answer - by if kind == "new" else answer for kind in chosen or returns}
     states = [(old + by, kind) for kind, old in before.items() if count in (None, old)]
@@ -93,10 +124,10 @@ def _counters(options: Mapping[str, str]) -> Specification:
     option = options["returns"]
     returns = {"new": ("new",), "old": ("old",), "nothing": ()}.get(option, ("new", "old"))
     return Specification(
-        0, partial(_counter, returns=returns), frozenset({"read"}), _UPDATES,
+        UNTOUCHED, partial(_counter, returns=returns), frozenset({"read"}), _UPDATES,
         {"add": _number, "increment": _number_or_null, "decrement": _number_or_null},
-        {"read": _number, **dict.fromkeys(_UPDATES if returns else (), _count_or_acknowledgement)},
-        lambda state: shown(state[0] if isinstance(state, tuple) else state),
+        {"read": _number_or_null, **dict.fromkeys(_UPDATES if returns else (), _count_or_acknowledgement)},
+        lambda state: shown(_count(state)),
         optional_results=_UPDATES, may_repeat=_UPDATES if option == "auto" else frozenset(),
         ignored_results=frozenset() if returns else _UPDATES,
     )  # fmt: skip
@@ -329,10 +360,10 @@ OBJECTS = (
         keyed=True,
         options={"returns": ("auto", "count", "new", "old", "nothing")},
         make=_counters,
-        begins=_integer,
+        begins=_initial_count,
         empty="0",
         values="inc and dec: null (by 1) or an integer; add: an integer; they may return the new or the old"
-        " count; read returns the number",
+        " count; read returns the number, or null before the first update",
     ),
     Model(
         "set",
