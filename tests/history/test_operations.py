@@ -92,10 +92,17 @@ def test_a_completion_of_another_call_is_no_answer() -> None:
 
 
 def test_overlap_without_op_leaves_the_process_in_doubt() -> None:
-    trace = made([row("a", "invoke"), row("a", "invoke"), row("a", "ok"), row("b", "invoke"), row("b", "ok")])
-    operations = operations_of(trace)
-    assert operations.doubtful.tolist() == [True, True, False]
+    overlapping_calls = [row("a", "invoke"), row("a", "invoke"), row("a", "ok"), row("a", "ok")]
+    operations = operations_of(made([*overlapping_calls, row("b", "invoke"), row("b", "ok")]))
+    assert operations.doubtful.tolist() == [True, True, True, False]
     assert operations.problems["invocation while an operation of the process is open"].count == 1
+
+
+def test_a_call_that_its_client_gave_up_on_is_unanswered() -> None:
+    operations = operations_of(made([row("a", "invoke"), row("a", "invoke"), row("a", "ok")]))
+    assert pairs(operations) == [(0, -1, "info"), (1, 2, "ok")]
+    assert not operations.doubtful.any()
+    assert operations.problems["call that its client gave up on without a line"].rows == (0,)
 
 
 def test_second_completions_are_problems_and_no_operations() -> None:

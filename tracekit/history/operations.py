@@ -37,6 +37,9 @@ NEVER = 2**63 - 1
 MISMATCH = "completion that does not match its invocation"
 """The problem of a completion with another f or key."""
 
+ABANDONED = "call that its client gave up on without a line"
+"""The problem of a call that is taken as unanswered, although the next response would fit it too."""
+
 
 class Outcome(IntEnum):
     """How an operation ended."""
@@ -166,9 +169,10 @@ def operations_of(
 ) -> Operations:
     """Pairs invocations with completions, by process and `op` if that is recorded, else by program order. O(n log n).
 
-    In program order, a completion belongs to the invocation right before it. If a process invokes again while an
-    operation is open, it is unclear which one completes next, so its operations are doubtful from there on, unless the
-    rows show that a completion is missing. A completion with another f or key makes itself and its invocation doubtful.
+    In program order, a completion belongs to the invocation right before it. A process that invokes again while an
+    operation is open has given up on that one (see `tracekit.history.timeouts`). But if it ever completes an earlier
+    call than its latest, its operations are doubtful from the first overlap on. A completion with another f or key
+    makes itself and its invocation doubtful.
 
     program, order: the trace's program order and happens-before, if the caller caches them.
     skew_ns: the caller's bound on how far the clients' clocks differ.
@@ -223,6 +227,11 @@ def _pair(trace: Trace, program: ProgramOrder) -> _Pairs:
         lost = _follow_lost_completions(trace, ordered, start_of_group, again & ~with_op, answers, after_gap)
         _note(problems, "invocation without completion", ordered[np.flatnonzero(lost) - 1])
         again, unfit = again & ~lost, unfit & (with_op | ~after_gap)
+        overlaps = _answers_earlier_call(trace, ordered, start_of_group, again, after_gap) | unfit
+        group = np.cumsum(start_of_group) - 1
+        moved_on = again & ~with_op & ~isin(group, group[overlaps])
+        _note(problems, ABANDONED, ordered[np.flatnonzero(moved_on) - 1])
+        again &= ~moved_on
     _note(problems, MISMATCH, ordered[unfit])
     _note(problems, "second completion of one operation", ordered[duplicate & ~previous_invoke])
     _note(problems, "second invocation of one operation", ordered[again & with_op])
@@ -294,6 +303,15 @@ def _follow_lost_completions(
     fits_only_last = answers & (~_same_call(trace, ordered, 2) | other_value)
     lost: Bool = again & ~isin(group, concurrent) & (after_gap | np.append(fits_only_last[1:], False))
     return lost
+
+
+def _answers_earlier_call(trace: Trace, ordered: Int64, first: Bool, again: Bool, after_gap: Bool) -> Bool:
+    """The completions that follow another one, or that repeat the value of the call before the latest."""
+    completes = trace.kind[ordered] != Kind.INVOKE
+    follows_completion = np.append(False, completes[:-1]) & ~first & ~after_gap
+    repeats_earlier = _same_call(trace, ordered, 2, ("value",)) & ~_same_call(trace, ordered, 1, ("value",))
+    answers_earlier: Bool = completes & (follows_completion | (np.append(False, again[:-1]) & repeats_earlier))
+    return answers_earlier
 
 
 def _find_doubtful(first: Bool, with_op: Bool, again: Bool, duplicate: Bool) -> Bool:

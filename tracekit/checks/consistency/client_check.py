@@ -14,6 +14,7 @@ from tracekit.checks.consistency.history import transactional
 from tracekit.checks.rules.check import check
 from tracekit.checks.rules.incomplete import Scope, account_for_events
 from tracekit.execution import Execution, Interrupted, Options
+from tracekit.history.operations import ABANDONED
 from tracekit.results import CheckResult, Verdict
 
 if TYPE_CHECKING:
@@ -37,14 +38,23 @@ def client_check(
     def register(function: CheckFunction) -> CheckFunction:
         @wraps(function)
         def judge(execution: Execution, options: Options) -> CheckResult:
-            result = _judge(function, execution, options)
-            if result.verdict is Verdict.UNKNOWN and has_code(result.reasons, Why.CLOCKS_DIFFER):
-                result = judge_with_corrected_clocks(execution, options, result, partial(_judge, function))
+            result = _judge_with_any_clocks(function, execution, options)
+            if ABANDONED in execution.operations.problems:
+                from tracekit.checks.consistency.abandoned import allow_for_late_responses
+
+                result = allow_for_late_responses(name, execution, options, result, partial(_judge, function))
             return account_for_events(execution, CALLS, add_caveats(execution, result))
 
         return check(name, applies=fits, **more)(judge)
 
     return register
+
+
+def _judge_with_any_clocks(function: CheckFunction, execution: Execution, options: Options) -> CheckResult:
+    result = _judge(function, execution, options)
+    if result.verdict is Verdict.UNKNOWN and has_code(result.reasons, Why.CLOCKS_DIFFER):
+        return judge_with_corrected_clocks(execution, options, result, partial(_judge, function))
+    return result
 
 
 def _judge(function: CheckFunction, execution: Execution, options: Options) -> CheckResult:
