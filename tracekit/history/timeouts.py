@@ -108,7 +108,8 @@ class _Calls:
     def may_answer_earlier_calls(self, pending: Int64) -> Bool:
         """The operations whose response also fits one of these calls, or a call that was left over since."""
         fits = self.follows(pending, self.request) | (self.follows(pending, self.target) & ~self.echoes)
-        return fits & self.is_answered
+        may_answer: Bool = fits & self.is_answered
+        return may_answer
 
     def follows(self, earlier: Int64, group: NDArray[Any]) -> Bool:
         """Which operations come after one of `earlier` in their group. A group lies within one client."""

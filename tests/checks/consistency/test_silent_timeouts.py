@@ -12,6 +12,7 @@ from tests.analysis.parts.compare import in_parts
 from tests.examples import recording
 from tracekit.analysis.whole import analyze
 from tracekit.checks.consistency.abandoned import TIMED_OUT
+from tracekit.report.terminal import render
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.trace import Trace
@@ -61,6 +62,10 @@ def test_a_response_that_may_be_late_is_named_with_the_next_step() -> None:
     assert "may belong to an earlier call that is still open (first: r:0)" in result.reasons[0]
     assert "(op)" in result.tried[-1]
     assert result.suspected
+
+
+def test_a_pass_says_that_the_client_is_taken_to_have_timed_out() -> None:
+    assert TIMED_OUT in render(analyze(history([*write(1), *ASK, *read(1)])), width=400)
 
 
 def simulate(seed: int, style: str, stale: bool = False) -> Trace:

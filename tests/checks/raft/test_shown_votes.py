@@ -11,8 +11,10 @@ import pytest
 from tests.analysis.parts.compare import in_parts
 from tests.deletions import correct_run, only
 from tests.examples import recording
+from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
+from tracekit.report.terminal import render
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.columns import from_arrow
 from tracekit.trace.schema import Kind
@@ -26,6 +28,7 @@ CAMPAIGN = "a raft.become_candidate raft.term=1 raft.role=candidate raft.vote=a"
 LEAD = "a raft.become_leader raft.role=leader"
 VOTE = "b raft.vote raft.term=1 raft.vote=a"
 REPORT = "b raft.state raft.term=1 raft.vote=a"
+NO_VOTE = 'b raft.state raft.term=1 raft.vote=""'
 HEARTBEAT = ["a send raft.append_entries message=1 peer=b", "b receive raft.append_entries message=1 peer=a"]
 FOR_ANOTHER = ["b raft.vote raft.term=1 raft.vote=c", "c raft.become_candidate raft.term=1 raft.vote=c"]
 
@@ -49,7 +52,11 @@ def run(lines: list[str], clock: str = "") -> Trace:
         ([LEAD, VOTE], "time_ns", UNKNOWN),
         ([LEAD, VOTE], "index", VIOLATED),
         ([LEAD, REPORT], "index", UNKNOWN),
-        ([LEAD, *HEARTBEAT, REPORT], "", VIOLATED),
+        ([LEAD, NO_VOTE, REPORT], "index", VIOLATED),
+        ([LEAD, *HEARTBEAT, NO_VOTE, REPORT], "", VIOLATED),
+        ([LEAD, *HEARTBEAT, REPORT], "", UNKNOWN),
+        ([LEAD, HEARTBEAT[0], f"{HEARTBEAT[1]} raft.term=1 raft.vote=a"], "", UNKNOWN),
+        (["b raft.state raft.term=2 raft.vote=a", LEAD], "index", VIOLATED),
         ([LEAD, *HEARTBEAT], "", VIOLATED),
         ([LEAD], "index", VIOLATED),
         ([LEAD], "", UNKNOWN),
@@ -61,7 +68,12 @@ def test_a_vote_counts_unless_it_is_recorded_after_the_election(lines: list[str]
 
 
 def test_a_pass_says_that_the_votes_are_taken_as_received() -> None:
-    assert any("counts as received" in phrase for phrase in judge(run([VOTE, LEAD])).rests_on)
+    assert "counts as received" in render(analyze(run([VOTE, LEAD]), check=RULE), width=400)
+
+
+def test_the_winner_may_show_its_own_vote_late() -> None:
+    lines = [*START, "a raft.become_candidate raft.term=1", VOTE, LEAD, "a raft.state raft.term=1 raft.vote=a"]
+    assert judge(recording("\n".join(lines))).verdict is HOLDS
 
 
 def test_a_server_may_have_voted_after_its_last_line() -> None:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from tracekit.checks.rules.check import CheckFunction
 
 TIMED_OUT = Statement(
-    Assumed.SESSIONS, "a client that calls again without a response has timed out, and never gets that response"
+    Assumed.SESSIONS, "a client that calls again before a response has timed out, and gets none (assumed)"
 )
 NUMBER_CALLS = "record an id (op) with each call and its response, or a line for each timeout"
 

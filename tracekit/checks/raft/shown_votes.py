@@ -16,7 +16,7 @@ from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.trace.schema import Kind
 
 VOTES_ARRIVED = Statement(
-    Assumed.ORDER, "no vote messages are recorded, so a vote that a server's state shows counts as received"
+    Assumed.ORDER, "a vote that a server's state shows counts as received (no vote messages are recorded)"
 )
 
 
@@ -37,6 +37,7 @@ def voted_by_states(raft: ServerStates, won: Leaders, votes: Votes) -> Answers:
     voted = np.where(is_unrecorded, MAYBE, NO)
     election, vote = won.join(votes, "term", process="candidate")
     shown = _is_in_time(raft, votes.at[vote], won.at[election])
+    shown[votes.voter[vote] == won.process[election]] = YES  # It voted for itself when it began to campaign.
     np.maximum.at(voted, (election, votes.voter[vote]), shown)
     return voted
 
@@ -56,10 +57,10 @@ def _is_seen_long_enough(raft: ServerStates, won: Leaders) -> Bool:
 def _is_in_time(raft: ServerStates, vote: Int64, election: Int64) -> Answers:
     """Whether each vote was cast before its election, given the event that first shows it."""
     is_late = _follows(raft, vote, election)
-    # A report of the state shows a vote that was cast at some time since the server's previous line.
-    is_report = raft.named("raft.state")[vote] | raft.first[vote]
-    was_late_before = ~raft.first[vote] & _follows(raft, vote - 1, election)
-    is_surely_late = is_late & (~is_report | was_late_before)
+    # Unless the line is the vote itself, that was cast at some time since the last line that showed the server's vote.
+    previous = raft.before(raft.carry_forward(np.arange(len(raft.rows)), raft.present("raft.vote")))[vote]
+    was_late_before = (previous >= 0) & _follows(raft, previous, election)
+    is_surely_late = is_late & (raft.named("raft.vote")[vote] | was_late_before)
     if not len(raft.time_rank):
         is_late |= _has_later_timestamp(raft, vote, election)
     return np.where(is_surely_late, NO, np.where(is_late, MAYBE, YES))
@@ -80,4 +81,5 @@ def _has_later_timestamp(raft: ServerStates, later: Int64, earlier: Int64) -> Bo
         return np.zeros(len(later), np.bool_)
     first, second = raft.rows[earlier], raft.rows[later]
     is_later: Bool = time.has(first) & time.has(second) & (time.values[second] > time.values[first])
-    return is_later & (raft.process[later] != raft.process[earlier])
+    is_later &= raft.process[later] != raft.process[earlier]
+    return is_later
