@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any
 
@@ -10,7 +11,7 @@ from tracekit.base.statements import Why, has_code
 from tracekit.checks.consistency.caveats import add_caveats
 from tracekit.checks.consistency.corrected_clocks import judge_with_corrected_clocks
 from tracekit.checks.consistency.doubts import allow_for_gaps
-from tracekit.checks.consistency.history import transactional
+from tracekit.checks.consistency.history import history_of, transactional
 from tracekit.checks.rules.check import check
 from tracekit.checks.rules.incomplete import Scope, account_for_events
 from tracekit.execution import Execution, Interrupted, Options
@@ -43,11 +44,24 @@ def client_check(
                 from tracekit.checks.consistency.abandoned import allow_for_late_responses
 
                 result = allow_for_late_responses(name, execution, options, result, partial(_judge, function))
-            return account_for_events(execution, CALLS, add_caveats(execution, result))
+            result = add_caveats(execution, result)
+            if result.violations and not transactional(execution):
+                result = _with_evidence(name, execution, result)
+            return account_for_events(execution, CALLS, result)
 
         return check(name, applies=fits, **more)(judge)
 
     return register
+
+
+def _with_evidence(check: str, execution: Execution, result: CheckResult) -> CheckResult:
+    from tracekit.checks.consistency.evidence import with_evidence
+
+    history = execution.derive(history_of)
+    if history.choice is None:
+        return result
+    by_real_time = check == "consistency.linearizable"
+    return replace(result, violations=tuple(with_evidence(history, one, by_real_time) for one in result.violations))
 
 
 def _judge_with_any_clocks(function: CheckFunction, execution: Execution, options: Options) -> CheckResult:

@@ -1,0 +1,366 @@
+"""Adds the updates that prove a violation to its witness, whichever method found it.
+
+A method may start from a state that sums up earlier updates, and it never sees failed ones. A reader needs both: the
+update that a response lacks, or the failed one whose value it has. Every added sentence is a fact of the history.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from dataclasses import replace
+from functools import cached_property
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
+from tracekit.base.immutable import immutable_value
+from tracekit.base.words import count, listed
+from tracekit.checks.consistency.history import BEFORE, READS_FROM, History, Tie
+from tracekit.history.canonical import json_text
+from tracekit.history.models import ABSENT, ANY
+from tracekit.history.models.values import coded
+from tracekit.history.operations import NEVER, Outcome
+from tracekit.results import Violation
+
+MAX_ADDED = 3
+"""How many updates of one sort a witness gains."""
+
+INSERTS = ("add", "append", "enqueue", "push", "insert")
+REMOVALS = ("dequeue", "pop", "poll")
+COUNTS = ("add", "increment", "decrement")
+
+
+@immutable_value
+class _Evidence:
+    """Some operations, and what they show. `replaces` says that the sentence is a better summary than the method's."""
+
+    operations: tuple[int, ...] = ()
+    sentence: str = ""
+    replaces: bool = False
+
+
+def with_evidence(history: History, violation: Violation, by_real_time: bool) -> Violation:
+    """The violation with the updates that its last response contradicts. O(m).
+
+    by_real_time: whether the rule is that a response must reflect the updates acknowledged before its call.
+    """
+    events = {_operation_at(history, event.event): event for event in violation.events}
+    if -1 in events or len(events) < len(violation.events) or not events:
+        return violation
+    culprit = list(events)[-1]
+    response = _Response(history, culprit)
+    failed = response.failed_sources(by_real_time)
+    if not events.keys().isdisjoint(failed.operations):
+        return violation
+    missed = _Evidence()
+    if by_real_time and not failed.operations:
+        missed = response.missed_updates(list(events))
+    evidence = failed if failed.operations else missed
+    if not evidence.operations and not evidence.sentence:
+        return violation
+
+    added = [operation for operation in evidence.operations if operation not in events]
+    ties: list[Tie] = [(one, culprit, READS_FROM) for one in failed.operations if history.model.name != "counter"]
+    ties += [(one, culprit, BEFORE) for one in missed.operations if one in added and response.finished_before[one]]
+    rebuilt = history.violation(violation.anomaly, "", culprit, [*events, *added], ties, {})
+    summary = evidence.sentence if evidence.replaces else f"{violation.summary} {evidence.sentence}".strip()
+    steps = []
+    for event in rebuilt.events:
+        operation = _operation_at(history, event.event)
+        if operation in failed.operations and history.call(operation) == "cas":
+            # Its usual description says only that it missed the old value.
+            attempt = f"tries to set {history.object_name(operation)} to {history.value(operation)} with cas (failed)"
+            steps.append(replace(event, text=attempt))
+        else:
+            steps.append(events.get(operation, event))
+    return replace(violation, summary=summary, events=tuple(steps), edges=(*rebuilt.edges, *violation.edges))
+
+
+def _operation_at(history: History, event: str) -> int:
+    """The operation that an event belongs to; -1 if none."""
+    operations, row = history.operations, history.execution.trace.find(event)
+    matches = (operations.completion == row) | (operations.invoke == row)
+    return int(matches.argmax()) if matches.any() else -1
+
+
+def _some(texts: list[str]) -> str:
+    if len(texts) <= MAX_ADDED + 1:
+        return listed(texts)
+    return listed([*texts[:MAX_ADDED], f"{len(texts) - MAX_ADDED:,} more"])
+
+
+class _Response:
+    """The response that breaks a rule, and the other operations on its object.
+
+    Attributes
+    ----------
+    given, returned: for each operation, the code of the value that it tries to store, and of its result.
+    begun: the other operations on the object that may have begun before the response.
+    finished_before: the operations on the object that succeeded before the culprit's call.
+    """
+
+    def __init__(self, history: History, culprit: int) -> None:
+        self.history, self.culprit, self.call = history, culprit, history.call(culprit)
+        operations, actions = history.operations, history.actions
+        self.given, self.returned, self.values = coded(operations)
+        if actions.given is not None:  # These codes also cover the new value of a compare-and-set.
+            self.given = actions.given
+        self.failed = operations.outcome == Outcome.FAIL
+        others = history.keys[0] == history.keys[0][culprit]
+        others[culprit] = False
+        self.begun = others
+        if history.skew is None:
+            earlier = (operations.process == operations.process[culprit]) & (operations.row < operations.row[culprit])
+        else:
+            earlier = operations.end < int(operations.start[culprit]) - history.skew
+            self.begun = others & (operations.start <= min(int(operations.end[culprit]) + history.skew, NEVER))
+        self.finished_before: Bool = others & earlier & (operations.outcome == Outcome.OK) & ~operations.doubtful
+
+    def _are(self, *calls: str) -> Bool:
+        f, model = self.history.operations.f, self.history.model
+        if f is None or f.texts is None:
+            return np.zeros(len(self.given), np.bool_)
+        codes = [code for code, name in enumerate(f.texts.to_pylist()) if model.canonical(name) in calls]
+        return f.present & isin(f.values, codes)
+
+    def _in_order(self, chosen: Bool) -> Int64:
+        operations = np.flatnonzero(chosen)
+        return operations[order_by(self.history.operations.start[operations])]
+
+    def _stored(self, chosen: Bool) -> list[tuple[int, str]]:
+        """Some operations in the order of their starts, each with the value that it tries to store."""
+        operations = self._in_order(chosen)
+        codes, of = factorize(self.given[operations])
+        texts = [self.history.actions.values.text(code) if self._is_register else self.values.text(code)
+                 for code in codes.tolist()]  # fmt: skip
+        return list(zip(operations.tolist(), (texts[index] for index in of.tolist()), strict=True))
+
+    @property
+    def _is_register(self) -> bool:
+        return self.history.actions.calls is None
+
+    @cached_property
+    def _result(self) -> object:
+        return self.values.value(int(self.returned[self.culprit]))
+
+    @cached_property
+    def _members(self) -> list[str]:
+        """The values that the response shows to be in a container."""
+        code = int(self.returned[self.culprit])
+        if self.call in ("read", "drain") and isinstance(self._result, tuple):
+            return self.values.members(code)
+        if self.call == "contains":
+            return [self.history.given(self.culprit)] if self._result is True else []
+        return [self.values.text(code)] if self.call in (*REMOVALS, "peek") and code != ABSENT else []
+
+    # Values that come from failed operations
+
+    def failed_sources(self, by_real_time: bool) -> _Evidence:
+        """The failed updates that explain the response. Only real time rules out an earlier write of the same value."""
+        if not (self.failed & self.begun).any():
+            return _Evidence()
+        if self._is_register:
+            return self._failed_write(by_real_time) or self._failed_piece() or _Evidence()
+        if self.history.model.name == "counter":
+            return self._failed_amount()
+        if self.history.model.name == "multi-register":
+            return self._failed_field()
+        stored = self._stored(self._are(*INSERTS) & self.begun)
+        unexplained = set(self._members) - {value for one, value in stored if not self.failed[one]}
+        sources = {value: one for one, value in stored if value in unexplained}
+        return self._blame(sources)
+
+    def _blame(self, sources: dict[str, int]) -> _Evidence:
+        """sources: for some values, the failed operation that was the last to try to store each."""
+        if not sources:
+            return _Evidence()
+        value, operation = next(iter(sources.items()))
+        attempt = f"{self.history.who(operation)}'s {self.history.spelled(operation)}"
+        more = f" The same goes for {count(len(sources) - 1, 'more value')}." if len(sources) > 1 else ""
+        sentence = f"The last attempt to store {value} was {attempt}, which failed.{more}"
+        return _Evidence(tuple(sources.values())[:MAX_ADDED], sentence)
+
+    def _failed_write(self, by_real_time: bool) -> _Evidence | None:
+        actions = self.history.actions
+        expected = int(actions.equals[actions.operation == self.culprit].max(initial=ANY))
+        attempts = self._in_order(self.begun & (self.given == expected) & (expected > ABSENT))
+        possible_sources = attempts[-1:] if by_real_time else attempts
+        if not len(attempts) or not self.failed[possible_sources].all():
+            return None
+        return self._blame({actions.values.text(expected): int(attempts[-1])})
+
+    def _failed_piece(self) -> _Evidence | None:
+        """The failed appends whose strings a read has, and which no other update stores."""
+        appends, text = self._are("append") & self.begun, self._result
+        if self.call != "read" or not isinstance(text, str) or not (appends & self.failed).any():
+            return None
+        others = "\n".join(value for _, value in self._stored(self._are("append", "write") & self.begun & ~self.failed))
+        shown = json_text(text)
+        pieces = self._stored(appends & self.failed)
+        return self._blame({value: one for one, value in pieces if value[1:-1] in shown and value[1:-1] not in others})
+
+    def _failed_field(self) -> _Evidence:
+        last_attempts = {field: one for one, field in self._fields_written(self.begun) if field in self._fields}
+        return self._blame(
+            {f"{value} in {name}": one for (name, value), one in last_attempts.items() if self.failed[one]}
+        )
+
+    def _failed_amount(self) -> _Evidence:
+        """A failed update by exactly the amount that the acknowledged ones leave unexplained."""
+        if self.call != "read" or type(self._result) is not int or self.history.choice_or_default.filled:
+            return _Evidence()
+        excess = self._result - int(self._amounts[self.finished_before].sum())
+        fitting = self._in_order(self.failed & self.begun & (self._amounts == excess) & (excess != 0))[-1:].tolist()
+        if not fitting:
+            return _Evidence()
+        attempt = f"{self.history.who(fitting[0])}'s {self.history.spelled(fitting[0])}"
+        sentence = f"{self._sum_of_updates().sentence} The result would be right with {attempt}, which failed."
+        return _Evidence((*fitting,), sentence.strip())
+
+    # Updates that the response lacks
+
+    def missed_updates(self, shown: list[int]) -> _Evidence:
+        """The acknowledged updates that contradict the response. shown: the operations of the witness so far."""
+        model = self.history.model.name
+        if self.call == "read" and (lost := self._lost_appends()):
+            return lost
+        if self._is_register:
+            updates = self._are("write", "cas", "append", "setnx", "delete")
+        else:
+            specification = self.history.choice_or_default.specification
+            assert specification is not None, "the model has a step function"
+            observers = ("read", "peek", "contains", *specification.observers)
+            updates = ~self._are(*observers, *REMOVALS)
+        if model == "counter" and self.call == "read":
+            return self._sum_of_updates()
+        if updates[shown[:-1]].any():
+            return _Evidence()
+        if model == "set":
+            return self._last_changes_of_members()
+        if model == "multi-register":
+            return self._last_writes_of_fields()
+        if self.call in (*REMOVALS, "peek") and (balance := self._unbalanced_member()):
+            return balance
+        return _Evidence(tuple(self._last_updates(updates)))
+
+    def _last_updates(self, updates: Bool) -> list[int]:
+        """The last updates before the call; else those that may have taken effect. None for a value nobody stored."""
+        if self._is_register and not self._are("append").any():
+            return []
+        if not {*self._members} <= {value for _, value in self._stored(updates & self.begun)}:
+            return []
+        chosen = updates & self.finished_before
+        if not chosen.any():
+            chosen = updates & self.begun & ~self.failed
+        last: list[int] = self._in_order(chosen)[-MAX_ADDED:].tolist()
+        return last
+
+    def _lost_appends(self) -> _Evidence | None:
+        appends = self._are("append") & self.finished_before
+        if not appends.any():
+            return None
+        if self._is_register:
+            lost = self._lost_pieces(appends)
+        elif self.history.model.name == "log":
+            lost = self._lost_members(appends)
+        else:
+            return None
+        if not lost:
+            return None
+        which = f"{count(len(lost), 'acknowledged append')}: {_some([value for _, value in lost])}"
+        rule = "A read must return every append that finished before it started."
+        sentence = f"{self.history.did(self.culprit)}, which lacks {which}. {rule}"
+        return _Evidence(tuple(one for one, _ in lost[:MAX_ADDED]), sentence, replaces=True)
+
+    def _lost_members(self, inserts: Bool) -> list[tuple[int, str]]:
+        left, lost = Counter(self._members), []
+        for operation, value in self._stored(inserts):
+            left[value] -= 1
+            if left[value] < 0:
+                lost.append((operation, value))
+        return lost
+
+    def _lost_pieces(self, appends: Bool) -> list[tuple[int, str]]:
+        """The appends that are not part of the string, although nothing can have overwritten them."""
+        operations, skew = self.history.operations, self.history.skew
+        overwrites = self._are("write", "cas", "setnx", "delete") & self.begun & ~self.failed
+        if overwrites.any():
+            if skew is None:
+                return []
+            appends = appends & (operations.start > min(int(operations.end[overwrites].max()) + skew, NEVER))
+        text = self._result or ""
+        if not isinstance(text, str):
+            return []
+        shown = json_text(text)
+        return [(one, value) for one, value in self._stored(appends) if value[1:-1] not in shown]
+
+    def _last_changes_of_members(self) -> _Evidence:
+        """For the members about which the response is wrong, the last add or remove before the call."""
+        is_add, members = self._are("add"), set(self._members)
+        last = {value: one for one, value in self._stored(self._are("add", "remove") & self.finished_before)}
+        if self.call != "read":
+            asked = self.history.given(self.culprit)
+            return _Evidence((last[asked],) if asked in last else ())
+        pending = self._are("add", "remove") & self.begun & ~self.finished_before & ~self.failed
+        unsettled = {value for _, value in self._stored(pending)}
+        wrong = [one for value, one in last.items() if is_add[one] != (value in members) and value not in unsettled]
+        return _Evidence(tuple(wrong[:MAX_ADDED]))
+
+    def _unbalanced_member(self) -> _Evidence | None:
+        """The inserts of a value that a response of nil overlooks, or of one that was taken more often than put in."""
+        operations, inserts, removals = self.history.operations, self._are(*INSERTS), self._are(*REMOVALS)
+        code = int(self.returned[self.culprit])
+        if code == ABSENT:
+            took_one = (self.returned != ABSENT) | (operations.outcome != Outcome.OK)
+            taken = int(np.count_nonzero(removals & self.begun & ~self.failed & took_one))
+            put = self._in_order(inserts & self.finished_before)
+            if len(put) <= taken:
+                return None
+            sentence = f"{count(len(put), 'insert')} had finished, and at most {taken:,} can have been removed."
+            return _Evidence(tuple(put[taken:][-MAX_ADDED:].tolist()), sentence)
+        put = self._in_order(inserts & self.begun & ~self.failed & (self.given == code))
+        earlier = self._in_order(removals & self.finished_before & (self.returned == code))
+        if not len(put) or len(earlier) < len(put):
+            return None
+        times = f"inserted {count(len(put), 'time')} and already removed {count(len(earlier), 'time')}"
+        return _Evidence((int(put[-1]), int(earlier[-1])), f"{self.values.text(code)} had been {times}.")
+
+    # Counters and multi-registers
+
+    @cached_property
+    def _amounts(self) -> Int64:
+        """What each operation adds to a counter; 0 if it is no update by an integer."""
+        updates = np.flatnonzero(self._are(*COUNTS) & self.begun)
+        codes, of = factorize(self.given[updates])
+        values = [1 if code == ABSENT else self.values.value(code) for code in codes.tolist()]
+        numbers = [value if type(value) is int and abs(value) < 2**40 else 0 for value in values]
+        amounts = np.zeros(len(self.given), np.int64)
+        amounts[updates] = np.array(numbers, np.int64)[of]
+        return np.where(self._are("decrement"), -amounts, amounts)
+
+    def _sum_of_updates(self) -> _Evidence:
+        updates = self._in_order(self._are(*COUNTS) & self.finished_before)
+        if not len(updates):
+            return _Evidence(tuple(self._last_updates(self._are(*COUNTS))))
+        total = int(self._amounts[updates].sum())
+        sentence = f"{count(len(updates), 'update')} with a sum of {total:,} had finished before the read started."
+        return _Evidence(tuple(updates[-MAX_ADDED:].tolist()), sentence)
+
+    @cached_property
+    def _fields(self) -> set[tuple[str, str]]:
+        """The names and values that a read of a multi-register returned."""
+        result = self._result
+        return {(name, json_text(value)) for name, value in result.items()} if isinstance(result, dict) else set()
+
+    def _fields_written(self, chosen: Bool) -> list[tuple[int, tuple[str, str]]]:
+        writes = [(one, text) for one, text in self._stored(self._are("write") & chosen) if text.startswith("{")]
+        return [(one, (name, json_text(value))) for one, text in writes for name, value in json.loads(text).items()]
+
+    def _last_writes_of_fields(self) -> _Evidence:
+        """For the registers whose value is not the last one acknowledged, that write and the one that was read."""
+        writes, read = self._fields_written(self.finished_before), dict(self._fields)
+        last = {name: (one, value) for one, (name, value) in writes}
+        stale = [name for name, (_, value) in last.items() if read.get(name, value) != value][:1]
+        sources = [one for one, (name, value) in writes if name in stale and read[name] == value][-1:]
+        return _Evidence((*sources, *(last[name][0] for name in stale)))
