@@ -203,7 +203,8 @@ class CheckResult:
     remarkable: whether the remark is worth showing to somebody who did not ask for it.
     common_cause: what the causes of its violations share: ``All 6 stale reads were served by replica-2.``
     position: among the violated checks of the run, the place of its first violation in causal order, from 0.
-    consequence_of: the check whose violation led to this one's first, if the recording shows that.
+    consequence_of: the check whose violation led to this one's first, if the protocol links the two.
+    later_than: the run's first violated check, if this one was violated later and is not known to be a consequence.
     """
 
     examined: Mapping[str, int] = field(default_factory=dict)
@@ -227,6 +228,7 @@ class CheckResult:
     common_cause: str = field(default="", kw_only=True, compare=False)
     position: int = field(default=0, kw_only=True, compare=False)
     consequence_of: str | None = field(default=None, kw_only=True, compare=False)
+    later_than: str | None = field(default=None, kw_only=True, compare=False)
 
     @property
     def verdict(self) -> Verdict:
@@ -263,6 +265,7 @@ class CheckResult:
             "common_cause": self.common_cause,
             "position": self.position if self.violations else None,
             "consequence_of": self.consequence_of,
+            "later_than": self.later_than,
             "violations_total": self.violations_total or len(self.violations),
             "violations": [violation_json(v) for v in self.violations],
         }

@@ -48,9 +48,10 @@ def history(*calls: str) -> str:
 class TestOrder:
     def test_a_violation_is_a_consequence_only_if_it_happens_after(self) -> None:
         checks = ["raft.term-monotonic", "raft.election-safety"]
-        message = "n1 send message=1 time_ns=30\nn3 receive message=1 time_ns=40\n"
-        for link, cause in (("", None), (message, checks[0])):
-            result = analyze(recording(TERM_FALLS.format("n1", 10, 20) + link + TWO_LEADERS), check=checks)
+        forgets_term_5 = TERM_FALLS.format("n1", 10, 20).replace("term=3", "term=5")
+        message = "{} send message=1 time_ns=30\nn3 receive message=1 time_ns=40\n"
+        for sender, cause in (("n4", None), ("n1", checks[0])):
+            result = analyze(recording(forgets_term_5 + message.format(sender) + TWO_LEADERS), check=checks)
             assert order(result) == [(checks[0], None), (checks[1], cause)]
 
     def test_messages_outweigh_clocks(self) -> None:

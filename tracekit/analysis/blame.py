@@ -1,17 +1,19 @@
 """Decides which violation comes first, which ones follow from it, and which broken assumption bears on each.
 
-A run in parts has no happens-before order. There the parts' clock orders the checks, and a violation follows from
-another only if its own witness shows that.
+A violation is a consequence of another only if the protocol links them (`tracekit.analysis.links`) and the other came
+first. Otherwise it is at most later. A run in parts has no happens-before order. There the parts' clock orders the
+checks, and only a witness or a direct link shows that one violation led to another.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
 import numpy as np
 
+from tracekit.analysis.links import Link, family, is_of_clients, link, rank
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.words import as_sentence
 from tracekit.checks.consistency import ladder
@@ -19,14 +21,6 @@ from tracekit.checks.rules.witness import clock_at
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict, Violation
 
-GUARANTEES = (
-    ("raft.commit-stability", "smr.exactly-once", "lock.mutual-exclusion", "paxos.promise-monotonic"),
-    ("raft.commit-index-monotonic", "raft.election-safety", "raft.log-matching", "raft.leader-completeness"),
-    ("atomic-commit.agreement", "consensus.agreement", "generals.agreement", "paxos.agreement", "pbft.agreement"),
-    ("raft.state-machine-safety", "smr.prefix", "smr.slot-agreement", "pbft.validity"),
-    ("smr.state", "pbft.checkpoint", "consistency.strong-eventual"),
-)
-"""What protocols achieve by their other rules, from the most direct. At one event, the rule comes before these."""
 AT_THE_END = ("atomic-commit.termination", "consistency.eventual", "dht.replication", "predicate.inevitable")
 """These are broken by how the run ends, however early their witnesses are."""
 OMISSIONS = ("channel-not-recorded", "never-recorded", "never-delivered", "message-not-in-time")
@@ -35,14 +29,12 @@ UNDATED = ("dht.ring",)
 """The end of a run shows that these were broken, but not when. The family's other rules rest on them."""
 OF_THE_RECORDING = ("clock", "channel")
 """Families that do not depend on what a protocol assumes."""
-LEVELS = (*list(ladder.FORBIDS)[:3], "isolation.causal", *list(ladder.FORBIDS)[3:])
-"""The isolation levels, from the weakest."""
 MAX_SORTED = 200
 """Only this many violations of a check are compared with each other."""
 
 
 def assign_blame(results: Sequence[CheckResult], execution: Execution, declared: Sequence[str]) -> list[CheckResult]:
-    """Fills in `position`, `consequence_of` and `broken_assumption`, and puts each check's earliest violation first.
+    """Fills in `position`, `consequence_of`, `later_than` and `broken_assumption`, and sorts each check's violations.
 
     declared: the broken assumptions that the recorder knew of.
     """
@@ -75,6 +67,20 @@ def in_causal_order(violations: Iterable[Violation]) -> list[Violation]:
 class _Witnesses:
     """What the witnesses alone say about the order of violations."""
 
+    @property
+    def has_only_clocks(self) -> bool:
+        """Whether the run is known to record no messages, so that only times can order different processes."""
+        return False
+
+    def culprits_precede(self, violations: Sequence[Violation]) -> Bool:
+        """Shape (n, n): whether the culprit of one violation happens before that of another, or one of its rivals."""
+        precedes = np.zeros((len(violations), len(violations)), np.bool_)
+        culprits = [_split(violation.culprit or "") for violation in violations]
+        for k, violation in enumerate(violations):
+            for process, seq in map(_split, _suspects(violation)):
+                precedes[:, k] |= [p == process and 0 <= s < seq for p, s in culprits]
+        return precedes
+
     def earliest_first(self, result: CheckResult) -> CheckResult:
         """Parts have been merged in the order of time."""
         return result
@@ -98,6 +104,15 @@ class _Recording(_Witnesses):
     def __init__(self, execution: Execution) -> None:
         self.execution, self.trace = execution, execution.trace
 
+    @property
+    def has_only_clocks(self) -> bool:
+        """See `_Witnesses.has_only_clocks`."""
+        return "vclock" not in self.trace and not (self.execution.messages.send_of >= 0).any()
+
+    def culprits_precede(self, violations: Sequence[Violation]) -> Bool:
+        """See `_Witnesses.culprits_precede`."""
+        return self._precede_any(violations, [_suspects(violation) for violation in violations])
+
     def earliest_first(self, result: CheckResult) -> CheckResult:
         """Sorts a check's violations by their culprits. Where nothing orders those, the check's own order stays."""
         violations = result.violations[:MAX_SORTED]
@@ -109,18 +124,27 @@ class _Recording(_Witnesses):
         return replace(result, violations=(*(violations[k] for k in order), *result.violations[MAX_SORTED:]))
 
     def times(self, results: Sequence[CheckResult]) -> list[int]:
-        """When each check was first violated; equal for all if no clock says."""
-        rows = self._rows(result.violations[0].culprit for result in results)
-        return [0] * len(rows) if rows.min() < 0 else list(clock_at(self.trace, rows).tolist())
+        """When each check was first violated, which takes all the rivals; equal for all if no clock says."""
+        suspects = [_suspects(result.violations[0]) for result in results]
+        rows = self._rows(event for events in suspects for event in events)
+        if rows.min() < 0:
+            return [0] * len(results)
+        starts = np.cumsum([0, *map(len, suspects[:-1])])
+        return list(np.maximum.reduceat(clock_at(self.trace, rows), starts).tolist())
 
     def leads_to(self, violations: Sequence[Violation]) -> Bool:
         """See `_Witnesses.leads_to`."""
-        leads = super().leads_to(violations)
+        witnesses = [[event.event for event in violation.events] for violation in violations]
+        return super().leads_to(violations) | self._precede_any(violations, witnesses)
+
+    def _precede_any(self, violations: Sequence[Violation], groups: Sequence[Sequence[str]]) -> Bool:
+        """Shape (violations, groups): whether each culprit happens before some event of each group."""
+        precedes = np.zeros((len(violations), len(groups)), np.bool_)
         culprits = self._rows(violation.culprit for violation in violations)
-        for k, violation in enumerate(violations):
-            rows = self._rows(event.event for event in violation.events)
-            leads[:, k] |= (culprits >= 0) & self._precedes(culprits[:, None], rows[rows >= 0]).any(axis=1)
-        return leads
+        for k, events in enumerate(groups):
+            rows = self._rows(events)
+            precedes[:, k] = (culprits >= 0) & self._precedes(culprits[:, None], rows[rows >= 0]).any(axis=1)
+        return precedes
 
     def _precedes(self, first: Int64, second: Int64) -> Bool:
         if "message" in self.trace or "vclock" in self.trace or "peer" in self.trace:
@@ -143,6 +167,11 @@ class _Recording(_Witnesses):
         return -1 if row is None else row
 
 
+def _suspects(violation: Violation) -> list[str]:
+    """The events of which any may be the wrong one."""
+    return [violation.culprit or "", *violation.rivals]
+
+
 def _split(event: str) -> tuple[str, int]:
     process, _, seq = event.rpartition(":")
     return process, int(seq) if seq.isdecimal() else -1
@@ -158,20 +187,53 @@ def _in_order(precedes: Bool, keys: Sequence[Any]) -> list[int]:
 
 
 def _with_causes(results: Sequence[CheckResult], order: _Witnesses) -> list[CheckResult]:
-    """Sorts violated checks, causes first, and names the earliest one that each follows from."""
+    """Sorts violated checks, causes first, and says which one each follows from or is later than."""
     if len(results) < 2:
         return list(results)
-    leads = order.leads_to([result.violations[0] for result in results])
-    implies = np.array([[_implies(weaker, stronger) for stronger in results] for weaker in results], np.bool_)
-    explains = implies | (leads & [[_can_explain(a, b) for b in results] for a in results] & ~implies.T)
-    times = order.times(results)
-    keys = [(r.check not in UNDATED, _is_at_end(r), t, _rank(r.check)) for r, t in zip(results, times, strict=True)]
-    ranked = _in_order(explains & ~explains.T, keys)
-    ordered = []
-    for count, k in enumerate(ranked):
-        cause = next((results[earlier].check for earlier in ranked[:count] if explains[earlier, k]), None)
-        ordered.append(replace(results[k], consequence_of=cause))
+    firsts = [result.violations[0] for result in results]
+    times = np.array(order.times(results))
+    is_earlier = times[:, None] < times
+    culprit_precedes = order.culprits_precede(firsts)
+    can_explain = _for_pairs(_can_explain, results)
+
+    # A witness may go on after its culprit, so what precedes one of its events need not precede the violation.
+    leads = can_explain & order.leads_to(firsts) & (culprit_precedes | ~is_earlier.T)
+    came_first = leads | (can_explain & is_earlier & order.has_only_clocks)
+    explains = _find_explanations(results, came_first)
+    precedes = explains | (leads & ~explains.T)
+    keys = [(r.check not in UNDATED, _is_at_end(r), t, rank(r.check)) for r, t in zip(results, times, strict=True)]
+    first, *others = _in_order(precedes & ~precedes.T, keys)
+
+    is_later = (culprit_precedes[first] | is_earlier[first]) & ~culprit_precedes[:, first]
+    roots = {first: first}
+    ordered = [replace(results[first], consequence_of=None, later_than=None)]
+    for k in others:
+        roots[k] = next((roots[earlier] for earlier in roots if explains[earlier, k]), k)
+        cause = None if roots[k] == k else results[roots[k]].check
+        later_than = results[first].check if is_later[k] and cause is None else None
+        ordered.append(replace(results[k], consequence_of=cause, later_than=later_than))
     return ordered
+
+
+def _find_explanations(results: Sequence[CheckResult], came_first: Bool) -> Bool:
+    """Shape (n, n): whether the violation of one check explains that of another."""
+    links = np.array([[_link(cause, effect) for effect in results] for cause in results])
+    is_certain = _for_pairs(_implies, results) | (links == Link.DIRECT)
+    explains: Bool = is_certain | ((links == Link.IF_EARLIER) & came_first & ~is_certain.T)
+    return explains
+
+
+def _for_pairs(relation: Callable[[CheckResult, CheckResult], bool], results: Sequence[CheckResult]) -> Bool:
+    return np.array([[relation(first, second) for second in results] for first in results], np.bool_)
+
+
+def _link(cause: CheckResult, effect: CheckResult) -> Link:
+    """Like `link`, but two rules of one family that break at the same event describe one mistake."""
+    if cause is effect:
+        return Link.NONE
+    is_same_event = cause.violations[0].culprit == effect.violations[0].culprit
+    is_one_mistake = is_same_event and family(cause.check) == family(effect.check)
+    return max(link(cause, effect), Link.IF_EARLIER if is_one_mistake else Link.NONE)
 
 
 def _implies(weaker: CheckResult, stronger: CheckResult) -> bool:
@@ -185,30 +247,15 @@ def _can_explain(cause: CheckResult, effect: CheckResult) -> bool:
     if cause is effect or effect.check in UNDATED:
         return False
     if cause.violations[0].culprit == effect.violations[0].culprit:
-        return _rank(cause.check) <= _rank(effect.check)
-    families = _family(cause.check), _family(effect.check)
+        return rank(cause.check) <= rank(effect.check)
+    families = family(cause.check), family(effect.check)
     if "clock" in families:
         return families[0] == families[1]
-    return not _is_at_end(cause) and not _is_of_clients(cause.check)
+    return not _is_at_end(cause) and not is_of_clients(cause.check)
 
 
 def _is_at_end(result: CheckResult) -> bool:
     return result.check in AT_THE_END or result.violations[0].anomaly in OMISSIONS
-
-
-def _family(name: str) -> str:
-    return name.partition(".")[0]
-
-
-def _is_of_clients(name: str) -> bool:
-    return _family(name) in ladder.FAMILIES and name not in GUARANTEES[-1]
-
-
-def _rank(name: str) -> tuple[int, int]:
-    """Orders checks from a protocol's rules to its guarantees, and then to what clients see, weakest model first."""
-    if _is_of_clients(name):
-        return len(GUARANTEES) + 1, LEVELS.index(name) if name in LEVELS else len(ladder.implied(name))
-    return next((level for level, names in enumerate(GUARANTEES, 1) if name in names), 0), 0
 
 
 def _with_assumption(result: CheckResult, declared: Sequence[str], found: Sequence[str]) -> CheckResult:
@@ -217,9 +264,9 @@ def _with_assumption(result: CheckResult, declared: Sequence[str], found: Sequen
     A fault that the protocol does not tolerate can break any of its rules. What another check found, such as too many
     Byzantine replicas, can break only the guarantees: each honest replica must still keep to the rules.
     """
-    if _family(result.check) in OF_THE_RECORDING:
+    if family(result.check) in OF_THE_RECORDING:
         return result
-    relevant = (*result.broken_assumptions, *(found if _rank(result.check)[0] else ()), *declared)
+    relevant = (*result.broken_assumptions, *(found if rank(result.check)[0] else ()), *declared)
     if not relevant:
         return result
     text = " ".join(dict.fromkeys(map(as_sentence, relevant)))

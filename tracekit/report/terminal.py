@@ -275,6 +275,9 @@ def _violated_block(check: CheckResult, style: Style, width: int, shown: int) ->
     suffix = f"{' ' * gap}{reference}" if gap >= 3 else ""
     lines = [f"{style('VIOLATED', Verdict.VIOLATED)}{' ' * (LABEL - 8)}{style(check.check, 'name')}{suffix}"]
     lines += [] if suffix else [" " * LABEL + line for line in wrapped(reference, width - LABEL)]
+    if check.later_than:
+        later = f"later than {check.later_than}, and not known to follow from it"
+        lines += [" " * LABEL + line for line in wrapped(later, width - LABEL)]
     for violation in check.violations[:shown]:
         lines += ["", *(f"  {line}".rstrip() for line in finding(violation, width - 2, style))]
     lines += (
@@ -295,6 +298,7 @@ def _brief_violated_block(check: CheckResult, style: Style, width: int, shown: C
     """A violated check with only the first sentence of its first violation. shown: the checks that are listed."""
     notes = [f"{check.violations_total:,} times"] if check.violations_total > 1 else []
     notes += [f"a consequence of {check.consequence_of}"] if check.consequence_of in shown else []
+    notes += [f"later than {check.later_than}"] if check.later_than in shown else []
     head = f"{style('VIOLATED', Verdict.VIOLATED)}{' ' * (LABEL - 8)}{style(check.check, 'name')}"
     is_short = LABEL + len(check.check) + 3 + len(", ".join(notes)) <= width
     lines = [f"{head}   {', '.join(notes)}".rstrip()] if is_short else [head, *wrapped(", ".join(notes), width)]
