@@ -63,7 +63,7 @@ def test_a_register_begins_as_declared_or_with_whatever_fits(search: Search) -> 
 
 
 BEGINNINGS: dict[str, tuple[str, Any, list[Any]]] = {
-    "counter": ("2", 2, list(range(-60, 60))),
+    "counter": ("2", 2, [None, *range(-60, 60)]),
     "set": (
         "[1,10]",
         (1, 10),
