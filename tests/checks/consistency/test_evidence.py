@@ -82,6 +82,8 @@ def test_a_witness_shows_the_failed_update_that_a_response_builds_on(model: str,
 def test_a_failed_cas_is_shown_with_the_value_that_it_tried_to_store() -> None:
     violation = witness("cas-register", ["a write 10", "b cas [10,11] fail", "r cas [11,12]"])
     assert violation.events[-2].text == "tries to set k to 11 with cas (failed)"
+    assert violation.moment is not None
+    assert [bar["text"] for bar in violation.moment["operations"]] == ["write 10", "cas [10,11] failed", "cas [11,12]"]
 
 
 @pytest.mark.parametrize(

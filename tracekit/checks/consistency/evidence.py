@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import json
 from collections import Counter
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import cached_property
+from typing import Any
 
 import numpy as np
 
@@ -20,7 +22,7 @@ from tracekit.checks.consistency.history import BEFORE, READS_FROM, History, Tie
 from tracekit.history.canonical import json_text
 from tracekit.history.models import ABSENT, ANY
 from tracekit.history.models.values import coded
-from tracekit.history.operations import NEVER, Outcome
+from tracekit.history.operations import BEGINNING, NEVER, Outcome
 from tracekit.results import Violation
 
 MAX_ADDED = 3
@@ -74,7 +76,30 @@ def with_evidence(history: History, violation: Violation, by_real_time: bool) ->
             steps.append(replace(event, text=attempt))
         else:
             steps.append(events.get(operation, event))
-    return replace(violation, summary=summary, events=tuple(steps), edges=(*rebuilt.edges, *violation.edges))
+    edges = (*rebuilt.edges, *violation.edges)
+    picture = _with_failed_bars(history, violation.moment, failed.operations)
+    return replace(violation, summary=summary, events=tuple(steps), edges=edges, moment=picture)
+
+
+def _with_failed_bars(
+    history: History, picture: Mapping[str, Any] | None, failed: tuple[int, ...]
+) -> Mapping[str, Any] | None:
+    """Adds failed operations to a picture of operations. They have no linearization point."""
+    if picture is None or picture["picture"] != "operations" or not failed:
+        return picture
+    bars = list(picture["operations"])
+    for operation in failed:
+        start, end = int(history.operations.start[operation]), int(history.operations.end[operation])
+        bar = {
+            "client": history.client(operation),
+            "text": history.brief(operation),
+            "event": history.event(operation, completed=True),
+            "start": None if start == BEGINNING else start,
+            "end": None if end == NEVER else end,
+        }
+        bars.append({**bar, "skipped": 0, "point": None, "wrong": False})
+    bars.sort(key=lambda bar: BEGINNING if bar["start"] is None else bar["start"])
+    return {**picture, "operations": bars, "total": picture["total"] + len(failed)}
 
 
 def _operation_at(history: History, event: str) -> int:
