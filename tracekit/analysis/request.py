@@ -66,11 +66,17 @@ class Request:
         """The checks whose events occur in the run, by name."""
         known = checks_about(execution.topics)
         candidates = {name: c for name, c in known.items() if c.asked is None or c.asked(execution.options)}
+        candidates = {name: c for name, c in candidates.items() if not self._is_superseded(c, execution)}
         applicable = {name: c for name, c in candidates.items() if c.applies(execution)} | dict(self.monitors)
         for asked in (*self.patterns.values(), self.expected or frozenset()):
             if asked.isdisjoint(applicable):
                 applicable |= on_request(asked, execution, lambda name: checks()[name])
         return applicable
+
+    def _is_superseded(self, candidate: Check, execution: Execution) -> bool:
+        """Whether a more specific check covers the run, and nobody asks for this one by its full name."""
+        wishes = (*self.patterns, *(execution.trace.run.claims or ()))
+        return candidate.name not in wishes and candidate.superseded(execution)
 
     def choose(self, applicable: Mapping[str, Check], execution: Execution) -> tuple[dict[str, Check], set[str]]:
         """The checks to run, and the names of those that decide."""

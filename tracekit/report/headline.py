@@ -20,6 +20,7 @@ CHECK_NAMES = {
     "clock.lamport": "Lamport clocks", "clock.vector": "vector clocks", "clock.hybrid": "hybrid clocks",
     "clock.physical": "physical clocks", "channel.delivery": "message delivery", "channel.fifo": "FIFO channels",
     "snapshot.chandy-lamport": "Chandy-Lamport snapshots", "snapshot.lai-yang": "Lai-Yang snapshots",
+    "snapshot.consistent": "consistent snapshots",
 }  # fmt: skip
 BACKGROUND = ("clock", "channel")
 """Families that nearly every run has. They are named last."""

@@ -33,6 +33,7 @@ class Check:
     why_not: says why the check has nothing to examine, for a user who asked for it by name. It may return an empty
         string, which leaves the usual sentence.
     only_measures: whether the check has no verdict in a run, because the bound that it judges is not declared.
+    superseded: whether a more specific check covers the run. This one then runs only if it is named without a glob.
     """
 
     name: str
@@ -45,6 +46,7 @@ class Check:
     asked: Callable[[Options], bool] | None = None
     why_not: Callable[[Execution], str] | None = field(default=None, kw_only=True)
     only_measures: Callable[[Execution], bool] = field(default=lambda execution: False, kw_only=True)
+    superseded: Callable[[Execution], bool] = field(default=lambda execution: False, kw_only=True)
 
     @property
     def family(self) -> str:
@@ -86,13 +88,14 @@ def check(
     asked: Callable[[Options], bool] | None = None,
     why_not: Callable[[Execution], str] | None = None,
     only_measures: Callable[[Execution], bool] = lambda execution: False,
+    superseded: Callable[[Execution], bool] = lambda execution: False,
 ) -> Callable[[CheckFunction], CheckFunction]:
     """Registers a function as a check; see `Check` for the parameters."""
 
     def register(function: CheckFunction) -> CheckFunction:
         REGISTERED[name] = Check(
             name, function, applies, columns, measured, declared, search, asked,
-            why_not=why_not, only_measures=only_measures,
+            why_not=why_not, only_measures=only_measures, superseded=superseded,
         )  # fmt: skip
         return function
 

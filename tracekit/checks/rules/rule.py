@@ -225,6 +225,8 @@ def rule(
     columns: tuple[str, ...] = (),
     reads: Sequence[str] | None = None,
     selects: Sequence[str] = (),
+    superseded: Callable[[Execution], bool] = lambda execution: False,
+    if_nothing_examined: str = "",
 ) -> Callable[[Callable[[ViewT], Finding]], Callable[[Execution, Options], CheckResult]]:
     """Registers a rule as a check. ``docs/reference/checks/FAMILY.md`` explains what it means.
 
@@ -237,12 +239,13 @@ def rule(
     domain: the prefix of the rule's events and fields, if it differs from the family's name.
     fields: the fields that the rule reads, if they are not the domain's.
     allows_for_missing: the rule accounts for missing events itself, so every broken case is a violation.
-    measured, columns: see `Check`.
+    measured, columns, superseded: see `Check`.
     declared: whether the run declares the bound or guarantee that a measured check judges. If not, it only measures.
     declaration: the setting that declares it.
     decides: whether a measured check that needs no declaration is required in this run.
     reads, selects: an event that lacks a field keeps the rule from passing. These narrow that to some fields besides
         `needs`, and to events with some names. By default, all events count, and all `fields` or all of the domain's.
+    if_nothing_examined: what to tell a user who asked for the check, if its events occur but give it no case.
     """
     prefix = domain or name.partition(".")[0]
     all_fields = fields or (f"{prefix}.*",)
@@ -269,12 +272,12 @@ def rule(
         def why_not(execution: Execution) -> str:
             if declaration and occurs(execution) and only_measures(execution):
                 return f"the run does not declare what this check verifies; set {declaration} in tracekit.toml"
-            return ""
+            return if_nothing_examined if if_nothing_examined and occurs(execution) else ""
 
         occurs = applies or (lambda execution: domain_occurs(execution, prefix))
         return check(
             name, applies=occurs, columns=columns, measured=measured, declared=declared or decides,
-            only_measures=only_measures, why_not=why_not,
+            only_measures=only_measures, why_not=why_not, superseded=superseded,
         )(judge)  # fmt: skip
 
     return register
