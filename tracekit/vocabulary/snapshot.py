@@ -39,8 +39,16 @@ FIELDS = (
         "The processes that this process has a channel to, recorded at any of its events. If never recorded, the "
         "channels are those that carried a message.",
     ),
-    Field("snapshot.channel_from", Type.TEXT,
-    "In a channel state, the channel's sender. The receiver records the event."),
+    Field(
+        "snapshot.channel_from", Type.TEXT,
+        "In a channel state, the channel's sender. The receiver records the event. If no channel state has one, each "
+        "stands for all channels to its process.",
+    ),
+    Field(
+        "snapshot.process", Type.TEXT,
+        "In a state or channel state that a collector logs, the process that recorded it. Such an event does not show "
+        "when it was recorded.",
+    ),
     Field(
         "snapshot.messages", Type.TEXTS,
         "In a channel state, the messages in the order received, identified by snapshot.item or else by message. "
@@ -89,13 +97,19 @@ def _sent(fields: Mapping[str, Any], what: str) -> str:
 def _record(fields: Mapping[str, Any]) -> str:
     value = fields.get("snapshot.value")
     early = " as it was before its last receive" if fields.get("snapshot.before_receive") else ""
-    return f"records its state{early}" + ("" if value is None else f", value {value}")
+    owner = fields.get("snapshot.process")
+    action = f"records its state{early}" if owner is None else f"reports the state of {owner}"
+    return action if value is None else f"{action}, value {value}"
 
 
 def _channel(fields: Mapping[str, Any]) -> str:
-    messages = fields.get("snapshot.messages")
-    contents = "" if messages is None else f": {count(len(messages), 'message')}" if messages else ": empty"
-    return f"records the channel from {fields.get('snapshot.channel_from', '?')}{contents}"
+    sender, owner = fields.get("snapshot.channel_from"), fields.get("snapshot.process")
+    channel = "the incoming channels" if sender is None else f"the channel from {sender}"
+    action = f"records {channel}" if owner is None else f"reports {channel} of {owner}"
+    messages, value = fields.get("snapshot.messages"), fields.get("snapshot.value")
+    if messages is None:
+        return action if value is None else f"{action}, value {value}"
+    return f"{action}: {count(len(messages), 'message') if messages else 'empty'}"
 
 
 _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import cached_property
 
 import numpy as np
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.statements import Statement, Why
+from tracekit.base.words import listed
 from tracekit.checks.snapshot.reading import INIT, Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED
 from tracekit.execution import Execution
@@ -40,7 +43,33 @@ class Amounts:
         value[at], stated[at] = 0, True
         np.add.at(value, of, np.append(self.carried[self.is_carried], 0)[message])
         stated[of[message < 0]] = False
-        return value, stated
+        return value[self.source], stated[self.source]
+
+    @cached_property
+    def source(self) -> Int64:
+        """Shape (n,): the event that gives the amount of each state. A process may leave that to a collector."""
+        s = self.s
+        alike = s.reports[s.present("snapshot.value")[s.reports.at]].per("snapshot", "sender")
+        reports = alike.where(np.diff(alike.bounds) == 1).facts
+        states, source = s.notes["sender_recorded"], np.arange(len(s.rows))
+        state, report = states.join(reports, "snapshot", "sender")
+        source[states.at[state]] = reports.at[report]
+        return source
+
+    @cached_property
+    def never_negative(self) -> bool:
+        """Whether no amount is negative, so that a part that is not logged can only add to a sum."""
+        return bool((self.s.numbers("snapshot.value")[self.s.present("snapshot.value")] >= 0).all())
+
+    def why_no_total(self) -> Iterator[Statement]:
+        """Why the total is not known, although the run tries to give it."""
+        if (process := self.unexplained) is not None:
+            name = self.s.names[process]
+            why = f"the balances of {name} do not follow from what it sends and receives (snapshot.balance)"
+            yield Statement(Why.CONTRADICTORY, f"{why}, so the total is not known (snapshot.total)")
+        if len(self.totals) > 1:
+            totals = listed([f"{total:,}" for total in self.totals[:3]])
+            yield Statement(Why.CONTRADICTORY, f"snapshot.total differs: {totals}")
 
     @cached_property
     def totals(self) -> Int64:
@@ -71,7 +100,9 @@ class Amounts:
         members = np.flatnonzero(s.members)
         if np.array_equal(unique(s.process[at_start]), members):
             stated = at_start
-        elif not self.is_carried.all() or not np.array_equal(unique(s.process[stated]), members):
+        elif not len(messages) or not self.is_carried.all():
+            return None
+        elif not np.array_equal(unique(s.process[stated]), members):
             return None
         change, received = np.zeros(len(stated), np.int64), messages.received < UNRECORDED
         change[messages.at] -= self.carried

@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+import numpy as np
+
 from tracekit.base.arrays import order_by
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.checks.snapshot.channel_states import compare_channel_states, compare_channel_sums, with_listed_messages
@@ -15,10 +17,16 @@ from tracekit.checks.snapshot.global_state import judge, once
 from tracekit.checks.snapshot.reading import MARKER, Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels
 from tracekit.checks.snapshot.violations import forbid
+from tracekit.execution import Execution
+
+
+def has_markers(execution: Execution) -> bool:
+    """Whether the run takes snapshots with markers."""
+    return MARKER in execution.trace.names
 
 
 @rule(
-    Snapshots, "snapshot.chandy-lamport", "snapshot", method="rule by rule", applies=lambda e: MARKER in e.trace.names,
+    Snapshots, "snapshot.chandy-lamport", "snapshot", method="rule by rule", applies=has_markers,
     reads=("snapshot.*", "message", "peer"),
 )  # fmt: skip
 def chandy_lamport(s: Snapshots) -> Finding:
@@ -113,7 +121,10 @@ def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
 def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
     """Section 3: on the marker, q records the state of the channel. It is empty if q records its own state on this
     marker, else it is what q has received along the channel since then."""
-    state, marker = c.channel_recorded, c.marker_received
+    if not s.logs_channels:
+        return
+    marker = c.marker_received
+    state = np.where(s.is_reported(c.channel_recorded), UNRECORDED - 1, c.channel_recorded)  # A collector logs it last.
     yield forbid(
         s, c, "channel-not-recorded",
         "{q} received the marker of snapshot {s} from {p} but never recorded the state of that channel.",

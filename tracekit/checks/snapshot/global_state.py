@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.rules.answers import answer, unless
@@ -16,7 +16,7 @@ from tracekit.checks.rules.facts import expand_ranges
 from tracekit.checks.rules.rule import Finding, every, together
 from tracekit.checks.snapshot.amounts import Amounts
 from tracekit.checks.snapshot.reading import Snapshots
-from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes
+from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes, Pairs
 from tracekit.checks.snapshot.violations import Subject, describe_violation, forbid, snapshot_name
 from tracekit.order.cuts import Cut
 from tracekit.results import Violation
@@ -24,6 +24,10 @@ from tracekit.trace.schema import Kind
 
 MAX_CERTIFICATE_EVENTS = 3_000
 """The most events in a certificate."""
+CHANNELS_UNCHECKED = Statement(Assumed.COVERAGE, "channel states are not logged, so they were not checked")
+SHARES_MISSING = Statement(
+    Why.FIELD_MISSING, "some recorded states do not give their share of the total (snapshot.value)"
+)
 ONCE = {
     "sender_recorded": ("recorded-twice",
     "{p} recorded its state {times} times for snapshot {s}. It must do so only once."),
@@ -60,36 +64,56 @@ def _once(s: Snapshots, c: Channels, sort: str) -> Finding:
 def consistent(s: Snapshots, c: Channels) -> Finding:
     """No recorded state includes the receipt of a message whose send is missing from the sender's state."""
     c = c[(c.sender_recorded < UNRECORDED) & (c.receiver_recorded < UNRECORDED)]
+    return forbid_crossings(s, c, s.traffic.early(c, *s.cut(c)))
+
+
+def forbid_crossings(
+    s: Snapshots, c: Channels, crossings: Pairs, doubt: Bool | bool = False, why: Statement | None = None
+) -> Finding:
+    """The violations of messages that cross a cut backward. For `doubt` and `why`, see `forbid`."""
     return forbid(
         s, c, "inconsistent-cut",
         "In snapshot {s}, the state of {q} includes the receipt of {messages}, but the state of {p} lacks the send. "
         "The system cannot have been in such a state.",
-        "sender_recorded sent received receiver_recorded", s.traffic.early(c, *s.cut(c)),
+        "sender_recorded sent received receiver_recorded", crossings, doubt=doubt, why=why,
     )  # fmt: skip
 
 
 def total_conserved(s: Snapshots, whole: Channels) -> Finding:
-    """The processes and channels of a complete snapshot hold the total between them."""
+    """The processes and channels of a complete snapshot hold the total between them.
+
+    If no channel states are logged, the processes hold at most the total.
+    """
     amounts = s.execution.derive(Amounts)
     id, totals, (value, stated) = s.coded("snapshot.id"), amounts.totals, amounts.recorded
-    at = unique(np.concatenate([whole.sender_recorded, whole.receiver_recorded, whole.channel_recorded]))
+    at = _parts(whole)
     cases = whole[~isin(whole.snapshot, id[at[~stated[at]]]) & (len(totals) == 1)].first("snapshot")
     at, held = at[isin(id[at], cases.snapshot) & stated[at]], np.zeros(len(cases), np.int64)
     np.add.at(held, np.searchsorted(cases.snapshot, id[at]), value[at])
     strangers = bool((np.minimum(s.computation.sender, s.computation.receiver) < 0).any())
 
     def describe(i: int) -> Violation:
-        sentence = f"Snapshot {{s}} adds up to {held[i]:,}, but the system always holds {totals[0]:,} in total."
+        shown = at[id[at] == cases.snapshot[i]][:4]
         return describe_violation(
-            s, "total-not-conserved", cases[[i]], "snapshot", sentence, at[id[at] == cases.snapshot[i]][:4]
+            s, "total-not-conserved", cases[[i]], "snapshot", wrong_total(held[i], totals[0]), shown
         )
 
-    return every(
-        cases,
-        unless(strangers, answer(isin(held, totals))),
-        describe,
-        Statement(Why.EVENTS_MISSING, "another process may have taken part"),
-    )
+    adds_up = isin(held, totals)
+    if not s.logs_channels:
+        adds_up |= (held < totals.max(initial=0)) | (not amounts.never_negative)
+    why = Statement(Why.EVENTS_MISSING, "another process may have taken part")
+    return every(cases, unless(strangers, answer(adds_up)), describe, why)
+
+
+def wrong_total(held: int, total: int) -> str:
+    """The summary for a snapshot ``{s}`` that does not add up to the system's total."""
+    return f"Snapshot {{s}} adds up to {held:,}, but the system always holds {total:,} in total."
+
+
+def _parts(c: Channels) -> Int64:
+    """The positions of the recorded states of these channels, and of the processes at their ends."""
+    at = unique(np.concatenate([c.sender_recorded, c.receiver_recorded, c.channel_recorded]))
+    return at[at < UNRECORDED]
 
 
 def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statement] = ()) -> Finding:
@@ -100,12 +124,16 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
     if s.cyclic:
         return Finding(0)
     totals = s.execution.derive(Amounts).totals
-    missing = np.maximum(np.maximum(c.sender_recorded, c.receiver_recorded), c.channel_recorded) == UNRECORDED
-    whole = c[~isin(c.snapshot, c.snapshot[missing])]
-    complete, in_flight = len(unique(whole.snapshot)), int(s.sizes(whole.channel_recorded).clip(0).sum())
+    whole = c[~isin(c.snapshot, s.unfinished(c))]
+    complete = len(unique(whole.snapshot))
+    in_flight = int(s.sizes(whole.channel_recorded).clip(0).sum()) if s.logs_channels else 0
     facts = {"unfinished": len(unique(c.snapshot)) - complete, "messages recorded in channels": in_flight}
     facts |= {"conserved total": int(totals[0])} if len(totals) == 1 else {}
-    total = f", total {totals[0]:,}" if len(totals) == 1 else ""
+    remarks = [count(complete, "complete snapshot")]
+    if s.logs_channels and "snapshot.messages" in s.trace:
+        remarks.append(f"{count(in_flight, 'message')} in their channels")
+    if s.logs_channels and len(totals) == 1:
+        remarks.append(f"total {totals[0]:,}")
     cuts = consistent(s, c)
     first_cut = Finding(0, cuts.broken[:1], cuts.describe, lambda: cuts.certain()[:1])
     other_cuts = replace(cuts, broken=cuts.broken[1:], certain=lambda: cuts.certain()[1:])
@@ -124,37 +152,38 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
         },
         reasons=(*reasons, *_why_undecided(s, c, whole)),
         facts=facts,
-        remark=f"{count(complete, 'complete snapshot')}, {count(in_flight, 'message')} in their channels{total}",
-        rests_on=()
-        if len(s.declared[0])
-        else (Statement(Assumed.MEMBERS, "channels: those that carried a message (assumed)"),),
+        remark=", ".join(remarks),
+        rests_on=tuple(_assumptions(s)),
         broken_assumptions=_crashes(s),
     )
     holds = not (len(finding.broken) or finding.reasons or s.unreadable())
     return replace(finding, certificate=certificate(s, whole)) if holds else finding
 
 
+def _assumptions(s: Snapshots) -> Iterator[Statement]:
+    if not len(s.declared[0]):
+        yield Statement(Assumed.MEMBERS, "channels: those that carried a message (assumed)")
+    if not s.logs_channels:
+        yield CHANNELS_UNCHECKED
+
+
 def _why_undecided(s: Snapshots, c: Channels, whole: Channels) -> Iterator[Statement]:
     """Why the snapshots cannot be judged in full."""
     if not len(whole):
         code = Why.EVENTS_MISSING if s.trace.outline is None else Why.NOTHING_EXAMINED  # Another part may have one.
-        yield Statement(code, "no snapshot is complete: each lacks the state of a process or of a channel")
+        lacking = "or of a channel" if s.logs_channels else "or a marker"
+        yield Statement(code, f"no snapshot is complete: each lacks the state of a process {lacking}")
     amounts, states = s.execution.derive(Amounts), c.channel_recorded[c.channel_recorded < UNRECORDED]
     totals, stated = amounts.totals, amounts.recorded[1]
     summed = stated[states] & amounts.is_carried.all() & isin(s.coded("snapshot.id")[states], s.marked)
     silent = int(((s.sizes(states) < 0) & ~summed).sum())
-    if (process := amounts.unexplained) is not None:
-        why = f"the balances of {s.names[process]} do not follow from what it sends and receives (snapshot.balance)"
-        yield Statement(Why.CONTRADICTORY, f"{why}, so the total is not known (snapshot.total)")
+    yield from amounts.why_no_total()
     if silent:
         yield Statement(
             Why.FIELD_MISSING, f"{count(silent, 'recorded channel')} without a list of messages (snapshot.messages)"
         )
-    if len(totals) > 1:
-        yield Statement(Why.CONTRADICTORY, f"snapshot.total differs: {listed([f'{total:,}' for total in totals[:3]])}")
-    held = np.concatenate([whole.sender_recorded, whole.receiver_recorded, whole.channel_recorded])
-    if len(totals) and not stated[held].all():
-        yield Statement(Why.FIELD_MISSING, "some recorded states do not give their share of the total (snapshot.value)")
+    if len(totals) and s.logs_channels and not stated[_parts(whole)].all():
+        yield SHARES_MISSING
 
 
 def _crashes(s: Snapshots) -> tuple[Statement, ...]:
@@ -180,7 +209,7 @@ def certificate(s: Snapshots, whole: Channels) -> list[dict[str, Any]]:
         c = whole[whole.snapshot == snapshot]
         states = unique(np.append(c.sender_recorded, c.receiver_recorded))
         ends = s.end_of_state(states)
-        before, after = _linearize(s, states, ends, c.channel_recorded)
+        before, after = _linearize(s, states, ends, s.last_step(c))
         left -= len(before) + len(after)
         if left < 0:
             break

@@ -23,12 +23,13 @@ from tracekit.checks.snapshot.violations import forbid
 from tracekit.execution import Execution
 
 
-def _applies(execution: Execution) -> bool:
+def has_colors(execution: Execution) -> bool:
+    """Whether the run takes snapshots with colored messages."""
     return bool(execution.trace.names & {RECORD, CHANNEL_STATE}) and "snapshot.color" in execution.trace
 
 
 @rule(
-    Snapshots, "snapshot.lai-yang", "snapshot", method="rule by rule", applies=_applies,
+    Snapshots, "snapshot.lai-yang", "snapshot", method="rule by rule", applies=has_colors,
     reads=("snapshot.*", "message", "peer"),
 )  # fmt: skip
 def lai_yang(s: Snapshots) -> Finding:
@@ -47,14 +48,7 @@ def _not_recorded(s: Snapshots) -> Iterator[Statement]:
         yield Statement(
             Why.FIELD_MISSING, f"{count(int((s.colors < 0).sum()), 'message')} without a color (snapshot.color)"
         )
-    states = s.notes["sender_recorded"].at
-    presumed = states[(s.end_of_state(states) < states) & ~s.flags("snapshot.before_receive")[states]]
-    if len(presumed):
-        first = s.event(presumed[0])
-        yield Statement(
-            Why.FIELD_MISSING,
-            f"{first} does not say whether its state includes the last message received (snapshot.before_receive)",
-        )
+    yield from s.why_presumed()
 
 
 @immutable

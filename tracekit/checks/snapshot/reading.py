@@ -55,7 +55,7 @@ EVENTS = {
 class Snapshots(Timeline):
     """All snapshots of a trace."""
 
-    names_from = ("peer", "snapshot.channel_from", "snapshot.outgoing")
+    names_from = ("peer", "snapshot.channel_from", "snapshot.outgoing", "snapshot.process")
 
     def coded(self, column: str) -> Int64:
         """A column of integers, or of strings as codes; -1 where absent."""
@@ -72,7 +72,8 @@ class Snapshots(Timeline):
         """The events that name their snapshot and their channel, by sort (see `EVENTS`)."""
         id, process, marker = self.coded("snapshot.id"), self.process, self._split_messages[0]
         sent, received = marker[~marker.stray], marker[marker.received < UNRECORDED]
-        states, channels = np.flatnonzero(self.named(RECORD)), np.flatnonzero(self.named(CHANNEL_STATE))
+        states = np.flatnonzero(self.named(RECORD) & ~self.present("snapshot.process"))
+        channels = np.flatnonzero(self.named(CHANNEL_STATE))
         own = Notes(states, id[states], process[states], process[states])
         notes = {
             "sender_recorded": own,
@@ -81,12 +82,44 @@ class Snapshots(Timeline):
                 received.end, self.at_either_end(id, received.end, received.at), received.sender, received.receiver
             ),
             "receiver_recorded": own,
-            "channel_recorded": Notes(channels, id[channels], self._channel_from(channels), process[channels]),
+            "channel_recorded": Notes(channels, id[channels], self._channel_from(channels), self.owner(channels)),
         }
         return {sort: n[np.minimum(np.minimum(n.sender, n.receiver), n.snapshot) >= 0] for sort, n in notes.items()}
 
     def _channel_from(self, at: Int64) -> Int64:
         return self.texts("snapshot.channel_from", lambda name: self.codes.get(name, -1))[at]
+
+    def owner(self, at: Int64) -> Int64:
+        """The process whose state or incoming channel each event gives. A collector may log it for that process."""
+        stated = self.texts("snapshot.process", lambda name: self.codes.get(name, -1), at)
+        return np.where(stated >= 0, stated, self.process[at])
+
+    def is_reported(self, at: Int64) -> Bool:
+        """Which of these events a collector logs, so that their positions mean nothing. `at` may be `UNRECORDED`."""
+        return isin(at, np.flatnonzero(self.present("snapshot.process")))
+
+    @cached_property
+    def reports(self) -> Notes:
+        """The states of processes that a collector logs."""
+        id = self.coded("snapshot.id")
+        at = np.flatnonzero(self.named(RECORD) & self.present("snapshot.process") & (id >= 0))
+        return Notes(at, id[at], self.owner(at), self.owner(at))
+
+    @cached_property
+    def logs_channels(self) -> bool:
+        """Whether any process of the run logs what it recorded in a channel."""
+        return bool(self.trace.whole.names & {CHANNEL_STATE, "snapshot.in_channel"})
+
+    def last_step(self, c: Channels) -> Int64:
+        """The event that completes each channel: its recorded state, or else its marker if the run logs no states."""
+        if self.logs_channels:
+            return c.channel_recorded
+        return np.where(c.marker_sent < UNRECORDED, c.marker_received, UNRECORDED)
+
+    def unfinished(self, c: Channels) -> Int64:
+        """The snapshots that lack the state of a process, or the last step of a channel."""
+        latest = np.maximum.reduce([c.sender_recorded, c.receiver_recorded, self.last_step(c)])
+        return unique(c.snapshot[latest == UNRECORDED])
 
     @cached_property
     def marked(self) -> Int64:
@@ -100,15 +133,20 @@ class Snapshots(Timeline):
         receiver, at = self.listed("snapshot.outgoing")
         return self.process[at], receiver
 
-    def channels(self, snapshots: Int64) -> Channels:
-        """Every channel in each of these snapshots. A channel exists if it is declared or carried a message."""
+    @cached_property
+    def channel_ends(self) -> tuple[Int64, Int64]:
+        """The sender and receiver of each channel. A channel exists if it is declared or carried a message."""
         ends = [self.declared, (self.computation.sender, self.computation.receiver)]
         ends += [(notes.sender, notes.receiver) for notes in self.notes.values()]
         sender, receiver = (np.concatenate(end) for end in zip(*ends, strict=True))
         carried = (sender >= 0) & (receiver >= 0) & (sender != receiver)
         distinct = unique(sender[carried] * len(self.names) + receiver[carried])
-        sender, receiver = np.divmod(np.tile(distinct, len(snapshots)), len(self.names))
-        c = Notes(sender, np.repeat(snapshots, len(distinct)), sender, receiver)
+        return distinct // len(self.names), distinct % len(self.names)
+
+    def channels(self, snapshots: Int64) -> Channels:
+        """Every channel in each of these snapshots."""
+        sender, receiver = (np.tile(end, len(snapshots)) for end in self.channel_ends)
+        c = Notes(sender, np.repeat(snapshots, len(self.channel_ends[0])), sender, receiver)
         positions = {sort: self.first_position(c, sort) for sort in EVENTS}
         further = self.traffic.next_sent(c, positions["sender_recorded"]), self._next_step(positions["marker_received"])
         earliest = np.minimum.reduce(list(positions.values()))
@@ -186,7 +224,7 @@ class Snapshots(Timeline):
     def members(self) -> Bool:
         """Shape (names,): processes that take part in snapshots."""
         at = np.flatnonzero(self.own)
-        named = [self.process[at], self.peer[at], self._channel_from(at), *self.declared]
+        named = [self.owner(at), self.peer[at], self._channel_from(at), *self.declared]
         return isin(np.arange(len(self.names)), np.concatenate(named))
 
     @cached_property
@@ -355,18 +393,25 @@ class Snapshots(Timeline):
 
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:
         """Reports events that name no snapshot or channel, cycles, and receipts without a send."""
-        reasons = list(missing_fields(self.execution, "snapshot.id"))
-        vague = self.named(RECORD, MARKER, CHANNEL_STATE)
-        for notes in self.notes.values():
+        return (*self.why_vague(self.named(RECORD, MARKER, CHANNEL_STATE)), *self.why_unmatched())
+
+    def why_vague(self, events: Bool) -> tuple[Statement, ...]:
+        """A reason if one of these events does not name its snapshot or its channel."""
+        if unrecorded := missing_fields(self.execution, "snapshot.id"):
+            return unrecorded
+        vague = events.copy()
+        for notes in (*self.notes.values(), self.reports):
             vague[notes.at] = False
-        if vague.any() and not reasons:
-            fields = "snapshot.id, and peer or snapshot.channel_from"
-            first = self.event(int(np.argmax(vague)))
-            reasons.append(
-                Statement(
-                    Why.FIELD_MISSING, f"{first} does not say which snapshot or which channel it is about ({fields})"
-                )
-            )
+        if not vague.any():
+            return ()
+        fields = "snapshot.id, and peer or snapshot.channel_from"
+        first = self.event(int(np.argmax(vague)))
+        sentence = f"{first} does not say which snapshot or which channel it is about ({fields})"
+        return (Statement(Why.FIELD_MISSING, sentence),)
+
+    def why_unmatched(self) -> tuple[Statement, ...]:
+        """Reports cycles of messages, and receipts without a send."""
+        reasons = []
         if self.cyclic:
             reasons.append(
                 Statement(
@@ -384,3 +429,10 @@ class Snapshots(Timeline):
                 )
             )
         return tuple(reasons)
+
+    def why_presumed(self) -> tuple[Statement, ...]:
+        """A reason if a state is only presumed to be the one before the red message that triggered it."""
+        states = self.notes["sender_recorded"].at
+        presumed = states[(self.end_of_state(states) < states) & ~self.flags("snapshot.before_receive")[states]]
+        question = "does not say whether its state includes the last message received (snapshot.before_receive)"
+        return tuple(Statement(Why.FIELD_MISSING, f"{self.event(at)} {question}") for at in presumed[:1])

@@ -28,7 +28,7 @@ def _fits(sample: Execution) -> bool:
     messages = trace.is_kind(Kind.SEND) & ~s.own[s.positions]
     return (
         ids is not None and ids.texts is None and has_ids(trace) and bool(has_total)
-        and bool(having(trace, "snapshot.outgoing").any())
+        and bool(having(trace, "snapshot.outgoing").any()) and "snapshot.process" not in trace
         and bool(ids.present[trace.named(RECORD, MARKER, CHANNEL_STATE)].all())
         and not (having(trace, "snapshot.outgoing") & ids.present).any()
         and all_or_none(trace, messages, "snapshot.item", "snapshot.value")
@@ -39,8 +39,7 @@ def _carry(window: Window) -> Carry:
     trace, messages, s = window.execution.trace, window.execution.messages, window.execution.derive(Snapshots)
     number = np.where(trace.named(RECORD, MARKER, CHANNEL_STATE), s.numbers("snapshot.id")[s.positions], -1)
     c = s.channels(np.unique(number[number >= 0]))
-    lacking = np.maximum(np.maximum(c.sender_recorded, c.receiver_recorded), c.channel_recorded) == UNRECORDED
-    unfinished = isin(number, c.snapshot[lacking])
+    unfinished = isin(number, s.unfinished(c))
     latest = int(number[~unfinished].max(initial=-1))
     kept = (number >= 0) & (number >= number[unfinished].min(initial=max(latest, 0)))
 
@@ -87,11 +86,15 @@ def _too_late(window: Window, number: Int64, s: Snapshots) -> Bool:
 
 
 FIELDS = columns("snapshot.*")
+ALGORITHMS = ("snapshot.chandy-lamport", "snapshot.lai-yang")
+ONE_PART = "in one part, using only snapshots and messages"
 
 CUTS = (
     InTime(
-        "by time, with the unfinished snapshots", ("snapshot.*",), columns=FIELDS, fits=_fits, carry=_carry,
+        "by time, with the unfinished snapshots", ALGORITHMS, columns=FIELDS, fits=_fits, carry=_carry,
         forgets_messages=True, needs_all_sends=True,
     ),
-    Cut("in one part, using only snapshots and messages", ("snapshot.*",), columns=FIELDS),
+    Cut(ONE_PART, ALGORITHMS, columns=FIELDS),
+    # Any two snapshots may be compared, and what the log omits shows only in all of it.
+    Cut(f"{ONE_PART}, with vector clocks", ("snapshot.consistent",), columns=columns("snapshot.*", "vclock")),
 )  # fmt: skip

@@ -1,0 +1,185 @@
+"""Whether the recorded states of a snapshot form a consistent cut, by message ids or by their vector clocks."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.checks.rules.rule import Finding, never
+from tracekit.checks.snapshot.global_state import forbid_crossings
+from tracekit.checks.snapshot.reading import RECORD, Snapshots
+from tracekit.checks.snapshot.recorded import Recorded
+from tracekit.checks.snapshot.traffic import UNRECORDED, Notes
+from tracekit.checks.snapshot.violations import describe_violation
+from tracekit.order.recovered import own_components
+from tracekit.results import Violation
+from tracekit.trace.columns import Column
+from tracekit.trace.schema import Kind
+
+LIKE_A_MARKER = re.compile("marker|snapshot|checkpoint", re.IGNORECASE)
+"""The names of messages that probably belong to the algorithm, although they do not begin with ``snapshot.``."""
+MIN_HABIT = 3
+"""Fewer states than this that are ahead of others do not suggest that clocks count markers."""
+MAY_BE_TRIGGER = Statement(
+    Why.AMBIGUOUS,
+    "the state may not include the message that crosses the cut; name markers snapshot.marker, give each snapshot its "
+    "own id, and set snapshot.before_receive if a receipt triggers the recording",
+)
+MAY_COUNT_MARKERS = Statement(
+    Why.AMBIGUOUS,
+    "its vector clock is ahead of another state, but clocks may count markers too; give messages ids (message)",
+)
+CLOCKS_SKIP_MARKERS = Statement(Assumed.CONVENTION, "the states' vector clocks do not count markers (assumed)")
+
+
+def judge_cuts(r: Recorded) -> Finding | None:
+    """Judges the cuts by the best evidence that the log has; None if it has none.
+
+    Ids are best, because clocks may count markers. But the states must then be logged at the moment of recording.
+    """
+    s, messages = r.s, r.s.computation
+    placed = s.notes["sender_recorded"].at
+    matched = ~messages.stray & (messages.received < UNRECORDED)
+    has_ids = bool(matched.any()) and len(placed) > 0
+    has_vectors = bool((_has_vector(s, r.state_at).sum(axis=1) > 1).any())
+    if has_vectors and (not has_ids or messages.stray.any() or _are_logged_last(s, placed)):
+        return _by_vectors(r)
+    return _by_ids(r) if has_ids else None
+
+
+def _are_logged_last(s: Snapshots, states: Int64) -> bool:
+    """Whether no process sends or receives after its first state, as when it prints all of them at its exit."""
+    first_state = np.full(len(s.names), UNRECORDED)
+    np.minimum.at(first_state, s.process[states], states)
+    steps = np.append(s.computation.at, s.computation.end)
+    return bool((steps < first_state[s.process[steps]]).all())
+
+
+def _may_trigger(s: Snapshots) -> Bool:
+    """Shape (n,): the receipts that a recorded state may leave out, although they precede it."""
+    receipts = np.flatnonzero(s.kind(Kind.RECEIVE))
+    may_trigger = s.named(*filter(LIKE_A_MARKER.search, s.trace.names)) & ~s.present("snapshot.value")
+    says = s.present("snapshot.before_receive")
+    if says.any() or "snapshot.color" in s.trace:
+        states = s.notes["sender_recorded"]
+        silent = states.at[~s.shows(says)[states.sender]]
+        last = np.append(receipts, -1)[np.searchsorted(receipts, silent) - 1]
+        may_trigger[last[last >= s.begin[silent]]] = True
+    return may_trigger
+
+
+# By message ids
+
+
+def _by_ids(r: Recorded) -> Finding:
+    """No state includes the receipt of a message whose send is missing from the sender's state."""
+    s = r.s
+    reasons = (*s.why_unmatched(), *s.why_presumed(), *_why_unplaced(r))
+    if s.cyclic:
+        return Finding(0, reasons=reasons)
+    c = s.channels(r.id)
+    number = np.repeat(np.arange(len(r.id)), len(s.channel_ends[0]))
+    placed = np.where(s.is_reported(r.state_at.ravel()).reshape(r.state_at.shape), UNRECORDED, r.state_at)
+    c = replace(c, sender_recorded=placed[number, c.sender], receiver_recorded=placed[number, c.receiver])
+    has_both = np.maximum(c.sender_recorded, c.receiver_recorded) < UNRECORDED
+    c, number = c[has_both], number[has_both]
+
+    channel, message = s.traffic.early(c, *s.cut(c))
+    # A state under a reused id may be a later report of the first one.
+    is_unclear = _may_trigger(s)[s.computation.received[message]] | r.is_reused[number[channel]]
+    is_proven = isin(np.arange(len(c)), channel[~is_unclear])
+    shown = ~is_unclear | ~is_proven[channel]
+    finding = forbid_crossings(s, c, (channel[shown], message[shown]), ~is_proven, MAY_BE_TRIGGER)
+    return replace(finding, reasons=reasons, method="message ids")
+
+
+def _why_unplaced(r: Recorded) -> list[Statement]:
+    """Why it is not known on which side of the cut some messages were received."""
+    s, messages = r.s, r.s.computation
+    reasons = []
+    reported = r.states[s.is_reported(r.states.at)]
+    if len(reported):
+        name, snapshot = s.names[reported.sender[0]], s.value("snapshot.id", reported.at[0])
+        sentence = f"{name} does not log when it recorded its state for snapshot {snapshot} (snapshot.record)"
+        reasons.append(Statement(Why.EVENTS_MISSING, sentence))
+    receives = messages.receiver[messages.received < UNRECORDED]
+    silent = messages.receiver[(messages.receiver >= 0) & ~isin(messages.receiver, receives)]
+    if len(silent):
+        reasons.append(Statement(Why.EVENTS_MISSING, f"{s.names[silent[0]]} logs none of the messages sent to it"))
+    return reasons
+
+
+# By vector clocks
+
+
+def _by_vectors(r: Recorded) -> Finding:
+    """No state has seen more of another process than that process's own state has."""
+    s = r.s
+    has_vector = _has_vector(s, r.state_at)
+    number, knower, known = np.nonzero(has_vector[:, :, None] & has_vector[:, None, :])
+    knower_at, known_at = r.state_at[number, knower], r.state_at[number, known]
+    seen, own = _component(s, knower_at, known), _component(s, known_at, known)
+    ahead = np.flatnonzero(seen > own)
+    cases = Notes(knower_at, r.id[number], known, knower)[ahead]
+    known_at, seen, own = known_at[ahead], seen[ahead], own[ahead]
+
+    may_count_markers = _may_count_markers(s, len(unique(cases.at)), int(has_vector.sum()))
+    receipt = _last_receipt(s, cases.at)
+    is_witness = receipt < UNRECORDED
+    is_witness[is_witness] = _component(s, receipt[is_witness], cases.sender[is_witness]) > own[is_witness]
+
+    def describe(i: int) -> Violation:
+        sentence = (
+            "In snapshot {s}, the state of {q} depends on an event that the state of {p} lacks. The vector clock of "
+            f"{{q}} has {seen[i]:,} for {{p}}, but that of {{p}} has only {own[i]:,}. "
+            "The system cannot have been in such a state."
+        )
+        shown = np.array([known_at[i], receipt[i] if is_witness[i] else UNRECORDED, cases.at[i]])
+        return describe_violation(s, "inconsistent-cut", cases[[i]], "channel", sentence, shown)
+
+    unstamped = r.state_at[(r.state_at < UNRECORDED) & ~has_vector][:1]
+    return never(
+        cases, describe, may_count_markers & ~is_witness, MAY_COUNT_MARKERS, certain=np.full(len(cases), True),
+        reasons=tuple(Statement(Why.FIELD_MISSING, f"vclock is missing at {s.event(at)}") for at in unstamped),
+        rests_on=(CLOCKS_SKIP_MARKERS,) if len(cases) and not may_count_markers else (), method="vector clocks",
+    )  # fmt: skip
+
+
+def _may_count_markers(s: Snapshots, ahead: int, states: int) -> bool:
+    """Whether clocks may count markers, so that only a message of the computation proves a violation.
+
+    They may if they stamp other events too. Counting markers also puts all states but the initiators' ahead of another.
+    """
+    stamps_events = (own_components(s.trace)[s.rows] > 0)[~s.named(RECORD)].any()
+    return bool(stamps_events) or ahead >= max(MIN_HABIT, states / 2)
+
+
+def _has_vector(s: Snapshots, states: Int64) -> Bool:
+    """Which of these states have a vector clock. That of a collector's report is the collector's."""
+    clocks = s.trace.lists("vclock")
+    if clocks is None or not isinstance(clocks.items, Column):
+        return np.zeros(states.shape, np.bool_)
+    stamped = np.flatnonzero(s.present("vclock") & ~s.present("snapshot.process"))
+    return isin(states.ravel(), stamped).reshape(states.shape)
+
+
+def _component(s: Snapshots, at: Int64, process: Int64) -> Int64:
+    """One component of the vector clock at each position. A vector may omit its trailing zeros."""
+    clocks = s.trace.lists("vclock")
+    assert clocks is not None and isinstance(clocks.items, Column)
+    rows, component = s.rows[at], np.zeros(len(at), np.int64)
+    index = clocks.offsets[rows] + process
+    is_listed = index < clocks.offsets[rows + 1]
+    component[is_listed] = clocks.items.values[index[is_listed]]
+    return component
+
+
+def _last_receipt(s: Snapshots, states: Int64) -> Int64:
+    """The last receipt of the computation that each state includes and that has a vector clock, or `UNRECORDED`."""
+    receipts = np.flatnonzero(s.kind(Kind.RECEIVE) & s.present("vclock") & ~s.own & ~_may_trigger(s))
+    last = np.append(receipts, -1)[np.searchsorted(receipts, s.end_of_state(states)) - 1]
+    return np.where(last >= s.begin[states], last, UNRECORDED)

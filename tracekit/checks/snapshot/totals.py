@@ -1,0 +1,203 @@
+"""Whether snapshots add up, if only their results are logged and some parts may be missing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import cached_property
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.checks.rules.rule import Finding
+from tracekit.checks.snapshot.amounts import Amounts
+from tracekit.checks.snapshot.global_state import CHANNELS_UNCHECKED, SHARES_MISSING, wrong_total
+from tracekit.checks.snapshot.recorded import EVERY_SENDER, Recorded
+from tracekit.checks.snapshot.traffic import UNRECORDED, Notes
+from tracekit.checks.snapshot.violations import describe_violation
+from tracekit.results import Violation
+from tracekit.trace.schema import Kind
+
+MAX_SHOWN = 8
+"""The most parts of a snapshot that a violation shows."""
+UNLOGGED_ARE_EMPTY = Statement(Assumed.COVERAGE, "channels without a logged state are empty (assumed)")
+NO_OTHER_PROCESS = Statement(Assumed.MEMBERS, "processes: those that the snapshots name (assumed)")
+
+
+class Sums:
+    """What each snapshot adds up to. Every array has one entry for each snapshot.
+
+    Attributes
+    ----------
+    held: the sum of the amounts that are logged.
+    lacks_amount: whether a part is logged without its amount.
+    is_summed: whether every state, and every channel state that is logged, gives its amount.
+    lists_channels: whether the states of all known channels are logged.
+    """
+
+    def __init__(self, r: Recorded) -> None:
+        self.r, self.s = r, r.s
+        self.amounts = r.execution.derive(Amounts)
+        self.value, self.stated = self.amounts.recorded
+        at = np.hstack([r.state_at, r.channel_at])
+        is_logged = at < UNRECORDED
+        at = np.where(is_logged, at, 0)
+        self.held = np.where(is_logged & self.stated[at], self.value[at], 0).sum(axis=1)
+        self.lacks_amount = (is_logged & ~self.stated[at]).any(axis=1)
+        self.is_summed = r.has_all_states & ~self.lacks_amount
+        self.lists_channels = (r.channel_at < UNRECORDED).all(axis=1) & r.s.logs_channels
+
+    @cached_property
+    def omits_empty_channels(self) -> bool:
+        """Whether the log never shows an empty channel, and so seems to list only the others."""
+        at = self.r.channel_states.at
+        return not (self.stated[at] & (self.value[at] == 0)).any()
+
+    @cached_property
+    def seems_complete(self) -> Bool:
+        """The snapshots of which nothing suggests that an amount is missing."""
+        seems_complete: Bool = self.is_summed & (self.lists_channels | self.omits_empty_channels)
+        return seems_complete
+
+    @cached_property
+    def is_complete(self) -> Bool:
+        """The snapshots of which no amount can be missing."""
+        is_complete: Bool = self.is_summed & self.lists_channels & (not len(self.unknown_channels))
+        return is_complete
+
+    @cached_property
+    def unknown_channels(self) -> Int64:
+        """The members that may have an outgoing channel of which the log shows nothing."""
+        r, s = self.r, self.s
+        if r.is_pooled:
+            return np.empty(0, np.int64)
+        outgoing = np.bincount(r.sender[r.sender != r.receiver], minlength=len(s.names))
+        reaches_all = outgoing == r.members.sum() - 1
+        sends = s.kind(Kind.SEND) & ~s.own & (s.peer >= 0)
+        shows_all = s.shows(s.present("snapshot.outgoing")) | s.assumed_whole.records(sends)
+        return np.flatnonzero(r.members & ~reaches_all & ~shows_all & ~s.among(s.gaps.declared_all))
+
+    @cached_property
+    def why_open(self) -> str:
+        """Why the total of the members may change, or may be only a part of the total; empty if it cannot."""
+        r, s = self.r, self.s
+        if too_few := s.gaps.too_few_nodes:
+            return str(too_few)
+        transfers = s.kind(Kind.SEND, Kind.RECEIVE) & ~s.own
+        with_amounts = transfers & s.present("snapshot.value")
+        at = np.flatnonzero(with_amounts if with_amounts.any() else transfers)
+        is_member = np.append(r.members, True)
+        crossing = at[is_member[s.process[at]] != is_member[s.peer[at]]]
+        crossing = crossing[s.peer[crossing] >= 0]
+        if not len(crossing):
+            return ""
+        ends = s.process[crossing[0]], s.peer[crossing[0]]
+        outsider = next(s.names[end] for end in ends if not is_member[end])
+        return f"{outsider} exchanges messages with the others and logs no state"
+
+
+def judge_totals(r: Recorded, has_cuts: bool) -> Finding | None:
+    """The snapshots add up to the total, or else to the same sum. None if the log supports neither.
+
+    has_cuts: whether the cuts are judged, so that a log without channel states need not account for the total.
+    """
+    sums = Sums(r)
+    s, totals = r.s, sums.amounts.totals
+    if not sums.stated[r.states.at].any():
+        return None
+    if reasons := tuple(sums.amounts.why_no_total()):
+        return Finding(0, reasons=reasons)
+    if not len(totals) and not (s.logs_channels and len(r.id) > 1):
+        return None
+    model = None if len(totals) else _most_typical(sums)
+    total = int(totals[0] if model is None else sums.held[model])
+
+    is_comparable = sums.is_summed & (not sums.why_open)
+    if model is not None:  # Snapshots under a reused id may be from runs with different totals.
+        is_comparable &= sums.is_complete[model] & ~r.is_reused & ~r.is_reused[model]
+    exceeds = (sums.held > total) & sums.amounts.never_negative
+    is_wrong = is_comparable & (sums.held != total) & (sums.is_complete | exceeds)
+    is_right = sums.seems_complete & (sums.held == total)
+    is_open = sums.is_summed & ~is_right & ~is_wrong
+    if has_cuts and not s.logs_channels:
+        is_open &= exceeds
+    examined = int((is_right | is_wrong).sum())
+    if model is not None and examined < 2 and not is_wrong.any():
+        examined = 0
+
+    reasons = tuple(_why_open(sums, number, total, model) for number in np.flatnonzero(is_open)[:1])
+    reasons += (SHARES_MISSING,) if sums.lacks_amount.any() else ()
+    wrong = np.flatnonzero(is_wrong).tolist()
+    # Lines that are skipped or still to come may name another process or channel, unless all are declared.
+    survives_gaps = (exceeds & (model is None)) | s.shows(s.present("snapshot.outgoing"))[r.members].all()
+    is_established = examined and (model is None or not wrong)
+    return Finding(
+        examined, wrong, lambda number: _describe(sums, number, total, model), reasons=reasons,
+        certain=np.flatnonzero(is_wrong & survives_gaps).tolist,
+        locate=lambda numbers: r.state_at[list(numbers)].min(axis=1),
+        rests_on=tuple(_assumptions(sums, is_right, is_wrong)),
+        facts={"conserved total": total} if is_established else {},
+    )  # fmt: skip
+
+
+def _most_typical(sums: Sums) -> int:
+    """The first of the most complete snapshots that has their most common sum."""
+    choices = (sums.is_complete, sums.seems_complete, sums.is_summed, np.full(len(sums.held), True))
+    numbers = next(np.flatnonzero(choice) for choice in choices if choice.any())
+    distinct, times = np.unique(sums.held[numbers], return_counts=True)
+    is_common = isin(sums.held[numbers], distinct[times == times.max()])
+    return int(numbers[is_common][0])
+
+
+def _describe(sums: Sums, number: int, total: int, model: int | None) -> Violation:
+    r, held = sums.r, int(sums.held[number])
+    sentence = wrong_total(held, total)
+    if model is not None:
+        sentence = (
+            f"Snapshot {{s}} adds up to {held:,}, but snapshot {{model}} adds up to {total:,}. "
+            "Every snapshot must have the same total."
+        )
+    parts = sums.amounts.source[r.parts_of(number)]
+    if len(parts) > MAX_SHOWN:
+        parts = parts[sums.value[parts] != 0] if sums.value[parts].any() else parts
+    parts = parts[:MAX_SHOWN]
+    owner = r.s.owner(parts[:1])
+    snapshot = Notes(parts[:1], r.id[[number]], owner, owner)
+    model_name = "" if model is None else r.name(model)
+    return describe_violation(
+        r.s, "total-not-conserved", snapshot, "snapshot", sentence, np.sort(parts), model=model_name
+    )
+
+
+def _why_open(sums: Sums, number: int, total: int, model: int | None) -> Statement:
+    """Why the sum of a snapshot is neither right nor wrong."""
+    r, held = sums.r, sums.held[number]
+    finding = f"snapshot {r.name(number)} adds up to {held:,}"
+    if held != total:
+        finding += f" instead of {total:,}" if model is None else f" and snapshot {r.name(model)} to {total:,}"
+    lacking = number if model is None or not sums.lists_channels[number] else model
+    subject = "it" if model is None else f"snapshot {r.name(lacking)}"
+    return Statement(Why.EVENTS_MISSING, f"{finding}, but {_what_is_missing(sums, lacking, subject)}")
+
+
+def _what_is_missing(sums: Sums, number: int, subject: str) -> str:
+    r, names = sums.r, sums.s.names
+    if not sums.s.logs_channels:
+        return sums.why_open or "the states of the channels are not logged (snapshot.channel_state)"
+    if not sums.lists_channels[number]:
+        channel = int(np.argmax(r.channel_at[number] == UNRECORDED))
+        sender = r.sender[channel]
+        which = "channels" if sender == EVERY_SENDER else f"channel from {names[sender]}"
+        return f"{subject} has no state for the {which} to {names[r.receiver[channel]]}"
+    if len(sums.unknown_channels):
+        return f"{names[sums.unknown_channels[0]]} may have channels that are not logged (declare snapshot.outgoing)"
+    return sums.why_open or "reused ids may be from runs with different totals (declare snapshot.total)"
+
+
+def _assumptions(sums: Sums, is_right: Bool, is_wrong: Bool) -> Iterator[Statement]:
+    if not sums.s.logs_channels:
+        yield CHANNELS_UNCHECKED
+    elif (is_right & ~sums.is_complete).any():
+        yield UNLOGGED_ARE_EMPTY
+    if is_wrong.any() and not len(sums.s.declared[0]):
+        yield NO_OTHER_PROCESS
