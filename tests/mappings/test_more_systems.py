@@ -49,12 +49,12 @@ WINS = {
     "elasticsearch": (
         "[2024-03-04TTIME,000][INFO ]TEXT",
         ("[o.e.c.s.MasterService    ] [es{node}] elected-as-master ([2] nodes joined)[_FINISH_], term: {term}, "
-         "version: 9, delta: master node changed {{previous [], current [{{es{node}}}{{id}}{{m}}]}}"),
+         "version: 9, delta: master node changed {{previous [], current [{{es{node}}}{{id{node}}}{{m}}]}}"),
     ),
     "opensearch follower": (
         '{"timestamp": "2024-03-04TTIME,000Z", TEXT}',
         ('"node.name": "f{node}", "message": "cluster-manager node changed {{previous [{{os9}}{{id}}], '
-         'current [{{os{node}}}{{id}}]}}, term: {term}, version: 9, reason: ApplyCommitRequest"'),
+         'current [{{os{node}}}{{id{node}}}]}}, term: {term}, version: 9, reason: ApplyCommitRequest"'),
     ),
 }  # fmt: skip
 

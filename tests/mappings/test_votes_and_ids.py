@@ -1,0 +1,95 @@
+"""Lines that show votes, rival leaders and node ids in the logs of well-known systems. We wrote these logs."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from tests.mappings.test_more_systems import GLOG, JAVA
+from tests.mappings.test_systems import TWO_LEADERS, TWO_VOTES, analyzed, lines, outcome, tikv
+
+
+def ratis(node: str, *messages: str) -> str:
+    return lines(JAVA, *(message.replace(" ", f" Division - {node}@group-0A", 1) for message in messages))
+
+
+def role(second: int, old: str, new: str, term: int) -> str:
+    return f"{second} : changes role from {old:>9} to {new} at term {term} for x"
+
+
+def reply(second: int, candidate: str, term: int, phase: str = "ELECTION", result: str = "OK") -> str:
+    return f"{second}  replies to {phase} vote request: {candidate}<-elm#0:{result}-t{term}-last:(t:1, i:0). Peer's"
+
+
+def campaign(second: int, term: int, phase: str = "ELECTION") -> str:
+    return f"{second} -LeaderElection3 {phase} round 0: submit vote requests at term {term} for conf"
+
+
+STANDS, YIELDS = role(1, "FOLLOWER", "CANDIDATE", 4), role(3, "CANDIDATE", "FOLLOWER", 5)
+REFUSES = (
+    "6 : Failed to recognize yew as leader for APPEND_ENTRIES since current leader is box (peerTerm = currentTerm = 7)"
+)
+
+
+@pytest.mark.sweep(quick=3)
+@pytest.mark.parametrize(
+    ("messages", "expected"),
+    [
+        ((reply(1, "yew", 5), reply(2, "box", 5)), {TWO_VOTES}),
+        ((reply(1, "yew", 5), reply(2, "yew", 5), reply(3, "box", 6)), 0),
+        ((reply(1, "yew", 5), reply(2, "box", 5, phase="PRE_VOTE")), 0),
+        ((reply(1, "yew", 5), reply(2, "box", 5, result="FAIL")), 0),
+        ((reply(1, "yew", 5), reply(2, "box", 5).partition("#")[0]), 3),
+        ((STANDS, campaign(2, 5), YIELDS, reply(4, "yew", 5)), {TWO_VOTES}),
+        ((STANDS, campaign(2, 4, "PRE_VOTE"), role(3, "CANDIDATE", "FOLLOWER", 4), reply(4, "yew", 4)), 0),
+        ((STANDS, YIELDS, reply(4, "yew", 6), campaign(5, 5)), 0),
+        ((reply(1, "yew", 5), REFUSES), {TWO_LEADERS}),
+    ],
+    ids=["twice", "once", "pre-vote", "refusal", "torn", "own vote", "own pre-vote", "late line", "second leader"],
+)
+def test_ratis_votes_once_in_a_term(messages: tuple[str, ...], expected: int | set[str], tmp_path: Path) -> None:
+    leads = ratis("yew", role(1, "FOLLOWER", "CANDIDATE", 4), campaign(1, 5), role(2, "CANDIDATE", "LEADER", 5))
+    assert outcome(tmp_path, ratis("elm", *messages), leads) == expected
+
+
+def master(second: int, node: str, name: str, id: str, term: int) -> str:
+    change = f"master node changed {{previous [], current [{{{name}}}{{{id}}}{{e{second}}}{{10.0.0.1:9300}}]}}"
+    return lines(
+        f"[2024-03-04TTIME,000][INFO ][o.e.c.s.ClusterApplierService] [{node}] TEXT",
+        f"{second} {change}, term: {term}, version: 9, reason: ApplyCommitRequest",
+    )
+
+
+def test_elasticsearch_masters_are_compared_by_id(tmp_path: Path) -> None:
+    first = master(1, "data1", "main", "Qx7", 5)
+    assert outcome(tmp_path, first, master(2, "data2", "main", "Zk2", 5)) == {TWO_LEADERS}
+    assert outcome(tmp_path, first, master(2, "data2", "renamed", "Qx7", 5)) == 0
+
+
+def etcd_candidate(node: int, sort: str, is_granted: bool) -> str:
+    response = f"{sort}Resp" if is_granted else f"{sort}Resp rejection"
+    said = ("became candidate at term 6", f"received {response} from 3 at term 6")
+    return lines(GLOG, *(f"{node} raft/raft.go:459  [group 1] {node} {text}" for text in said))
+
+
+def tikv_candidate(node: int, sort: str, is_granted: bool) -> str:
+    fields = f"[term=6] [type={sort.replace('Msg', 'MsgRequest')}Response] [from=13] [vote={str(is_granted).lower()}] "
+    return tikv(node, "became candidate at term 6", 10 + node) + tikv(node, "received votes response", 10 + node, fields)
+
+
+@pytest.mark.parametrize("system", ["etcd", "tikv"])
+def test_two_candidates_cannot_receive_the_vote_of_one_server(system: str, tmp_path: Path) -> None:
+    candidate = etcd_candidate if system == "etcd" else tikv_candidate
+    first = candidate(1, "MsgVote", True)
+    assert outcome(tmp_path, first, candidate(2, "MsgVote", True)) == {TWO_VOTES}
+    assert outcome(tmp_path, first, candidate(2, "MsgPreVote", True)) == 0
+    assert outcome(tmp_path, first, candidate(2, "MsgVote", False)) == 0
+
+
+@pytest.mark.slow
+def test_an_excerpt_with_only_some_received_votes_holds(tmp_path: Path) -> None:
+    said = ("became candidate at term 6", "received MsgVoteResp from 1 at term 6", "became leader at term 6")
+    leader = lines(GLOG, *(f"1 raft/raft.go:459  [group 1] 1 {text}" for text in said))
+    others = [lines(GLOG, f"0 raft/raft.go:459  [group 1] {node} became candidate at term 5") for node in (2, 3)]
+    assert analyzed(tmp_path, leader, *others).exit_code == 0
