@@ -33,6 +33,7 @@ class Check:
     why_not: says why the check has nothing to examine, for a user who asked for it by name. It may return an empty
         string, which leaves the usual sentence.
     only_measures: whether the check has no verdict in a run, because the bound that it judges is not declared.
+    on_request: most systems break the rule by design, so it runs only if it is required, or with ``--all``.
     superseded: whether a more specific check covers the run. This one then runs only if it is named without a glob.
     """
 
@@ -46,6 +47,7 @@ class Check:
     asked: Callable[[Options], bool] | None = None
     why_not: Callable[[Execution], str] | None = field(default=None, kw_only=True)
     only_measures: Callable[[Execution], bool] = field(default=lambda execution: False, kw_only=True)
+    on_request: bool = field(default=False, kw_only=True)
     superseded: Callable[[Execution], bool] = field(default=lambda execution: False, kw_only=True)
 
     @property
@@ -88,6 +90,7 @@ def check(
     asked: Callable[[Options], bool] | None = None,
     why_not: Callable[[Execution], str] | None = None,
     only_measures: Callable[[Execution], bool] = lambda execution: False,
+    on_request: bool = False,
     superseded: Callable[[Execution], bool] = lambda execution: False,
 ) -> Callable[[CheckFunction], CheckFunction]:
     """Registers a function as a check; see `Check` for the parameters."""
@@ -95,7 +98,7 @@ def check(
     def register(function: CheckFunction) -> CheckFunction:
         REGISTERED[name] = Check(
             name, function, applies, columns, measured, declared, search, asked,
-            why_not=why_not, only_measures=only_measures, superseded=superseded,
+            why_not=why_not, only_measures=only_measures, on_request=on_request, superseded=superseded,
         )  # fmt: skip
         return function
 
