@@ -19,7 +19,7 @@ from tracekit.history.level_names import own_name
 from tracekit.registry import check_names, checks, checks_about, find_check, monitor_checks, select_checks
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.guesses import Guess
-from tracekit.trace.run import DEFAULTS, names_check
+from tracekit.trace.run import DEFAULTS, NAMED_ONLY, names_check
 
 
 @immutable
@@ -194,9 +194,11 @@ def _unmet_claims(request: Request, ran: Mapping[str, CheckResult], execution: E
     run = execution.trace.run
     if not run.claims:
         return
-    families = {_family(name) for name in request.applicable(execution)}
+    applicable = request.applicable(execution).keys()
     for claim in run.claims:
         checks = {name for name in check_names() if names_check(claim, name)}
+        left_out = NAMED_ONLY - checks  # That such a check applies does not meet the claim.
+        families = {_family(name) for name in applicable - left_out}
         if claim == DEFAULTS:
             continue
         if not checks:
@@ -221,8 +223,9 @@ def _nothing_examined(name: str, checks: Set[str], ran: Mapping[str, CheckResult
         sentence = "the run has events of this kind, but nothing in them could have broken the rule"
     elif of_clients and len(execution.operations):
         sentence = "the run's operations are not of a kind that this check examines"
-    elif any(c.family in families and c.applies(execution) for c in checks_about(execution.topics).values()):
+    elif others := _applicable_in(families, execution):
         sentence = "the run has no events of the kind that this check examines"
+        steps = (*(f"use --check {other}" for other in others if NAMED_ONLY.issuperset(others)), *steps)
     else:
         sentence = (
             f"the run has no {'operations' if of_clients else listed(families, 'or') + ' events'} for this check "
@@ -231,6 +234,12 @@ def _nothing_examined(name: str, checks: Set[str], ran: Mapping[str, CheckResult
         steps = ("add the logs that contain them, and use --join", *steps)
     why = Statement(Why.NOTHING_EXAMINED, sentence, asked=True)
     return replace(ran.get(name, CheckResult(check=name)), required=True, reasons=(why,), tried=steps)
+
+
+def _applicable_in(families: Sequence[str], execution: Execution) -> list[str]:
+    """The checks of these families whose events occur in the run."""
+    known = checks_about(execution.topics).values()
+    return [check.name for check in known if check.family in families and check.applies(execution)]
 
 
 def _family(name: str) -> str:

@@ -21,7 +21,7 @@ EXCERPT = "tracekit.excerpt"
 DEFAULTS = "defaults"
 """The claim that keeps the default checks. A protocol's other rules then count as far as the run has the evidence."""
 
-NAMED_ONLY = frozenset({"broadcast.causal-order", "channel.causal-order"})
+NAMED_ONLY = frozenset({"broadcast.causal-order", "channel.causal-order", "snapshot.consistent"})
 """The checks that a glob such as ``channel.*`` leaves out, so that it requires what it did in earlier releases."""
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -10,10 +11,12 @@ import pytest
 import tracekit
 from tests.analysis.follow.compare import Script, follow
 from tests.checks.snapshot.test_checks import Row, codes, event, marker, record, right, send, take, without
+from tracekit.cli.main import main
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.parquet import write_parquet
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
@@ -53,12 +56,35 @@ def required(rows: list[Row], *asked: str, **run: Any) -> set[str]:
 
 def test_it_is_required_only_where_no_other_check_applies_or_by_its_full_name() -> None:
     plain = results(1, 9, a=4, b=5, ab=0, ba=0)
-    assert required(plain) == required(plain, "snapshot.*") == {NAME}
+    assert required(plain) == required(plain, NAME) == required(plain, claims=("defaults",)) == {NAME}
     for glob in ("snapshot.*", "snapshot", "*"):
         assert NAME not in required(right(), glob) | required(right(), claims=(glob,))
     assert required(right()) == {MARKERS}
     assert required(right(), NAME) == required(right(), claims=(NAME,)) == {NAME}
     assert required(right(), NAME, "snapshot.*") == {NAME, MARKERS}
+
+
+@pytest.mark.parametrize("wish", ["snapshot.*", "snapshot", MARKERS])
+@pytest.mark.parametrize("total", [9, 8], ids=["adds up", "does not add up"])
+def test_it_does_not_meet_a_glob_or_claim_that_asks_for_markers(wish: str, total: int) -> None:
+    rows = [send("a", "b", 9), take("b", "a", 9), *results(1, total, a=4, b=5, ab=0, ba=0)]
+    asked = tracekit.analyze(built(rows), checks=[wish, "channel.delivery"])
+    claimed = tracekit.analyze(built(rows, claims=(wish, "channel.delivery")))
+    for result in (asked, claimed):
+        assert {check.check: check.verdict for check in result.required} == {wish: UNKNOWN, "channel.delivery": HOLDS}
+        assert f"use --check {NAME}" in result[wish].tried
+
+
+@pytest.mark.slow
+def test_a_baseline_of_a_run_with_markers_needs_no_new_entry(tmp_path: Path) -> None:
+    rows = [event("a", "internal", "init", total=11), *right()]
+    write_parquet(built(rows), tmp_path / "run.parquet")
+    assert codes(judge(rows)) == ["total-not-conserved"]
+    arguments = ["analyze", str(tmp_path / "run.parquet"), "--baseline", str(tmp_path / "known.json")]
+    main([*arguments, "--update-baseline"])
+    baseline = (tmp_path / "known.json").read_text()
+    assert MARKERS in baseline and NAME not in baseline
+    assert main(arguments) == 0
 
 
 @pytest.mark.parametrize(

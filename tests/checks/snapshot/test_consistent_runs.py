@@ -219,7 +219,7 @@ def test_a_split_run_gets_the_same_verdict() -> None:
         states = [row for row in stamped(bank) if row["name"] == "snapshot.record"]
         for rows in (bank.rows, results_of(bank.rows), states):
             recording = log(rows, bank.names)
-            pairs += compare(recording, random_rows(recording, seed), 0, check=("snapshot.*",))
+            pairs += compare(recording, random_rows(recording, seed), 0, check=(NAME,))
     assert outcomes(pairs) == {"equal": 24}
     assert {pair.whole.verdict for pair in pairs} >= {Verdict.HOLDS, Verdict.VIOLATED}
 

@@ -34,7 +34,7 @@ class Check:
         string, which leaves the usual sentence.
     only_measures: whether the check has no verdict in a run, because the bound that it judges is not declared.
     on_request: most systems break the rule by design, so it runs only if it is required, or with ``--all``.
-    superseded: whether a more specific check covers the run. This one then runs only if it is named without a glob.
+    superseded: whether a more specific check covers the run. This one then runs only if it is named or claimed.
     """
 
     name: str

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from dataclasses import replace
 
 import numpy as np
@@ -17,10 +16,10 @@ from tracekit.checks.snapshot.traffic import UNRECORDED, Notes
 from tracekit.checks.snapshot.violations import describe_violation
 from tracekit.order.recovered import own_components
 from tracekit.results import Violation
-from tracekit.trace.columns import Column
+from tracekit.trace.columns import Column, matching
 from tracekit.trace.schema import Kind
 
-LIKE_A_MARKER = re.compile("marker|snapshot|checkpoint", re.IGNORECASE)
+LIKE_A_MARKER = "(?i)marker|snapshot|checkpoint"
 """The names of messages that probably belong to the algorithm, although they do not begin with ``snapshot.``."""
 MIN_HABIT = 3
 """Fewer states than this that are ahead of others do not suggest that clocks count markers."""
@@ -59,10 +58,18 @@ def _are_logged_last(s: Snapshots, states: Int64) -> bool:
     return bool((steps < first_state[s.process[steps]]).all())
 
 
+def _is_like_a_marker(s: Snapshots) -> Bool:
+    """Shape (n,): the events whose names suggest that they belong to the algorithm."""
+    names = s.trace.get("name")
+    assert names is not None and names.texts is not None
+    is_suggestive = np.append(matching(names.texts, LIKE_A_MARKER), False)
+    return is_suggestive[s.texts("name")]
+
+
 def _may_trigger(s: Snapshots) -> Bool:
     """Shape (n,): the receipts that a recorded state may leave out, although they precede it."""
     receipts = np.flatnonzero(s.kind(Kind.RECEIVE))
-    may_trigger = s.named(*filter(LIKE_A_MARKER.search, s.trace.names)) & ~s.present("snapshot.value")
+    may_trigger = _is_like_a_marker(s) & ~s.present("snapshot.value")
     says = s.present("snapshot.before_receive")
     if says.any() or "snapshot.color" in s.trace:
         states = s.notes["sender_recorded"]
