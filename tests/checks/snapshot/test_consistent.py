@@ -11,7 +11,7 @@ import pytest
 import tracekit
 from tests.analysis.follow.compare import Script, follow
 from tests.checks.snapshot.test_checks import Row, codes, event, marker, record, right, send, take, without
-from tracekit.cli.main import main
+from tests.report.ci.conftest import analyze
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict
@@ -76,15 +76,15 @@ def test_it_does_not_meet_a_glob_or_claim_that_asks_for_markers(wish: str, total
 
 
 @pytest.mark.slow
-def test_a_baseline_of_a_run_with_markers_needs_no_new_entry(tmp_path: Path) -> None:
+def test_a_baseline_of_a_run_with_markers_needs_no_new_entry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     rows = [event("a", "internal", "init", total=11), *right()]
     write_parquet(built(rows), tmp_path / "run.parquet")
     assert codes(judge(rows)) == ["total-not-conserved"]
-    arguments = ["analyze", str(tmp_path / "run.parquet"), "--baseline", str(tmp_path / "known.json")]
-    main([*arguments, "--update-baseline"])
+    monkeypatch.chdir(tmp_path)
+    assert analyze("run.parquet --baseline known.json --update-baseline").code == 0
     baseline = (tmp_path / "known.json").read_text()
     assert MARKERS in baseline and NAME not in baseline
-    assert main(arguments) == 0
+    assert analyze("run.parquet --baseline known.json").code == 0
 
 
 @pytest.mark.parametrize(
