@@ -20,7 +20,7 @@ from tracekit.trace.assemble import file_order
 from tracekit.trace.columns import numbers_of
 
 MARKER, CHANNEL_STATE, IN_CHANNEL = "snapshot.marker", "snapshot.channel_state", "snapshot.in_channel"
-LISTED, SENDER = "snapshot.messages", "snapshot.channel_from"
+LISTED, SENDER, OWNER = "snapshot.messages", "snapshot.channel_from", "snapshot.process"
 EVERYONE = "*"
 """The peer of a send to all other processes."""
 _EMPTY = re.compile(r"(?i)\W*(?:empty|none|nothing|nil|null|set)?\W*")
@@ -87,8 +87,9 @@ def _collect_messages(events: Events) -> Events:
     rows = np.flatnonzero(columns["name"].among((CHANNEL_STATE, IN_CHANNEL)))
     is_bare = ~(columns.get(LISTED, absent).present | columns.get("snapshot.value", absent).present)
     is_implied = is_bare & isin(events.rows, events.rows[columns["name"].among((MARKER,))])
-    targets = ("name", "snapshot.item", "process", SENDER, "snapshot.id")
-    cells = list(zip(*(columns.get(target, absent).take(rows).texts().to_pylist() for target in targets), strict=True))
+    owned = columns | {OWNER: columns.get(OWNER, absent).or_else(columns.get("process", absent))}
+    sources = [owned.get(target, absent) for target in ("name", "snapshot.item", OWNER, SENDER, "snapshot.id")]
+    cells = list(zip(*(source.take(rows).texts().to_pylist() for source in sources), strict=True))
     stated = {
         cell[2:] for cell, implied in zip(cells, is_implied[rows], strict=True) if cell[0] != IN_CHANNEL and not implied
     }
@@ -110,7 +111,7 @@ def _collect_messages(events: Events) -> Events:
 
 def _snapshot_ids(columns: Mapping[str, Values], target: str) -> Values:
     """Numbers snapshots: a process's k-th state, and the k-th marker and state of a channel, belong to the k-th."""
-    keys = [columns[name] for name in ("process", "kind", "name", "peer", SENDER) if name in columns]
+    keys = [columns[name] for name in ("process", OWNER, "kind", "name", "peer", SENDER) if name in columns]
     number = _count(keys, columns[target].present)
     return Values(np.arange(len(number), dtype=np.int32), pa.array(number)).only(columns[target].present)
 
