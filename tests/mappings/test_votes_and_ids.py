@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.mappings.test_every_line import SYSTEMS, mongodb
 from tests.mappings.test_more_systems import GLOG, JAVA
 from tests.mappings.test_systems import TWO_LEADERS, TWO_VOTES, analyzed, lines, outcome, tikv
 
@@ -75,7 +76,9 @@ def etcd_candidate(node: int, sort: str, is_granted: bool) -> str:
 
 def tikv_candidate(node: int, sort: str, is_granted: bool) -> str:
     fields = f"[term=6] [type={sort.replace('Msg', 'MsgRequest')}Response] [from=13] [vote={str(is_granted).lower()}] "
-    return tikv(node, "became candidate at term 6", 10 + node) + tikv(node, "received votes response", 10 + node, fields)
+    return tikv(node, "became candidate at term 6", 10 + node) + tikv(
+        node, "received votes response", 10 + node, fields
+    )
 
 
 @pytest.mark.parametrize("system", ["etcd", "tikv"])
@@ -93,3 +96,72 @@ def test_an_excerpt_with_only_some_received_votes_holds(tmp_path: Path) -> None:
     leader = lines(GLOG, *(f"1 raft/raft.go:459  [group 1] 1 {text}" for text in said))
     others = [lines(GLOG, f"0 raft/raft.go:459  [group 1] {node} became candidate at term 5") for node in (2, 3)]
     assert analyzed(tmp_path, leader, *others).exit_code == 0
+
+
+def redis(day: int, pid: int, *messages: str) -> str:
+    return lines(f"{pid}:M 0{day} Mar 2024 TIME.000 * TEXT", *messages)
+
+
+def grants(second: int, candidate: str) -> str:
+    return f"{second} Failover auth granted to {candidate * 40} () for epoch 7"
+
+
+@pytest.mark.parametrize(
+    ("start", "expected"),
+    [
+        (f"Node configuration loaded, I'm {'a' * 40}", {TWO_VOTES}),
+        (f"No cluster configuration found, I'm {'d' * 40}", 0),
+        (f"Node hard reset, now I'm {'d' * 40}", 0),
+    ],
+    ids=["restart", "new node", "reset"],
+)
+def test_a_redis_master_is_bound_by_its_vote_while_it_keeps_its_id(
+    start: str, expected: int | set[str], tmp_path: Path
+) -> None:
+    before = redis(4, 11, f"1 No cluster configuration found, I'm {'a' * 40}", grants(2, "b"))
+    after = redis(4, 12, f"8 {start}", grants(9, "c"))
+    winner = redis(
+        4, 13, f"0 Node configuration loaded, I'm {'b' * 40}", "3 configEpoch set to 7 after successful failover"
+    )
+    assert outcome(tmp_path, before + after, winner) == expected
+
+
+@pytest.mark.parametrize(("uuid", "expected"), [("k" * 22, {TWO_LEADERS}), ("m" * 22, 0)], ids=["same", "another"])
+def test_elasticsearch_clusters_are_told_apart_by_their_uuids(
+    uuid: str, expected: int | set[str], tmp_path: Path
+) -> None:
+    layout = "[2024-03-04TTIME,000][INFO ][o.e.c.c.Coordinator] TEXT"
+    first = lines(layout, f"0 [data1] cluster UUID [{'k' * 22}]") + master(1, "data1", "main", "Qx7", 5)
+    second = lines(layout, f"8 [data2] cluster UUID [{uuid}]") + master(9, "data2", "main", "Zk2", 5)
+    assert outcome(tmp_path, first, second) == expected
+
+
+def primary(second: int, host: str, id: str) -> str:
+    config = {"_id": "rs", "settings": {"replicaSetId": {"$oid": id}}}
+    messages = (
+        mongodb("New replica set config in use", config=config),
+        mongodb("Found self in config", hostAndPort=host),
+        mongodb("Election succeeded, assuming primary role", term=1),
+    )
+    return lines(SYSTEMS["mongodb"][0], *(f"{second} {message}" for message in messages))
+
+
+@pytest.mark.parametrize(("id", "expected"), [("5f", {TWO_LEADERS}), ("6a", 0)], ids=["same", "another"])
+def test_replica_sets_of_one_name_are_told_apart_by_their_ids(
+    id: str, expected: int | set[str], tmp_path: Path
+) -> None:
+    assert outcome(tmp_path, primary(1, "elm:1", "5f"), primary(9, "yew:1", id)) == expected
+
+
+@pytest.mark.parametrize(("term", "is_violated"), [(0, False), (1, True)], ids=["wiped", "restarted"])
+def test_a_lone_redpanda_broker_leads_a_term_again_only_after_a_wipe(
+    term: int, is_violated: bool, tmp_path: Path
+) -> None:
+    def life(second: int, first_term: int) -> str:
+        start = f"{second} consensus.cc:9 - started raft, log offsets: {{}}, term: {first_term}, configuration: {{}}"
+        wins = f"{second + 1} vote_stm.cc:4 - becoming the leader term:1"
+        layouts = [SYSTEMS["redpanda"][0].replace("id:4", f"id:{group}") for group in (0, 1, 2)]
+        return "".join(lines(layout, message) for message in (start, wins) for layout in layouts)
+
+    result = analyzed(tmp_path, life(1, 0) + life(1, term).replace("03-04", "03-06"))
+    assert bool(result.violations) == is_violated

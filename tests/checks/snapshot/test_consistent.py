@@ -230,3 +230,34 @@ def test_a_followed_run_drops_the_check_when_markers_appear() -> None:
     result, screen = follow({"run": Script(f"{line}\n".encode() for line in lines)})
     assert {check.check: check.verdict for check in result.checks if "snapshot" in check.check} == {MARKERS: HOLDS}
     assert not screen.violations
+
+
+REPORTS = """
+[csv]
+
+[[event]]
+process = { constant = "collector" }
+kind = { constant = "internal" }
+name = { constant = "snapshot.record" }
+"snapshot.id" = { constant = 1, per = "channel" }
+"snapshot.process" = "bank"
+"snapshot.value" = "balance"
+
+[[event]]
+process = { constant = "collector" }
+kind = { constant = "internal" }
+name = { constant = "snapshot.channel_state" }
+"snapshot.id" = { constant = 1, per = "channel" }
+"snapshot.process" = "bank"
+"snapshot.value" = "arriving"
+"""
+
+
+@pytest.mark.parametrize(("arriving", "verdict"), [(2, HOLDS), (1, VIOLATED)])
+def test_a_mapping_numbers_the_reports_about_each_process(arriving: int, verdict: Verdict, tmp_path: Path) -> None:
+    (tmp_path / "map.toml").write_text(REPORTS)
+    (tmp_path / "run.csv").write_text(f"bank,balance,arriving\na,4,0\nb,5,0\nb,3,{arriving}\na,4,0\n")
+    trace = tracekit.read_trace(tmp_path / "run.csv", str(tmp_path / "map.toml"))
+    result = tracekit.analyze(trace)[NAME]
+    assert result.verdict is verdict
+    assert result.examined["totals"] == 2

@@ -236,3 +236,24 @@ def test_a_followed_run_gets_the_same_verdict_and_no_early_alarm(is_split: bool,
             counts, wrong = following.compare(tmp_path / f"{seed}.parquet", seed, 10, is_split, rounds=8)
             assert not wrong
             assert not counts["unknown"], counts
+
+
+def without_channel_states(mutant: str | None, seed: int) -> Trace:
+    run = simulated("chandy-lamport", mutant, seed)
+    return without(run, [part for part in parts(run, False) if part[1] == "snapshot.channel_state"], False)
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize("mutant", [None, *(mutant for protocol, mutant in MUTANTS if protocol == "chandy-lamport")])
+def test_markers_without_channel_states_get_one_verdict_whole_split_or_followed(
+    mutant: str | None, tmp_path: Path
+) -> None:
+    verdicts = set()
+    for seed in range(3):
+        run = without_channel_states(mutant, seed)
+        pairs = compare(run, random_rows(run, seed), 0, check=("snapshot.chandy-lamport",))
+        assert set(outcomes(pairs)) <= {"equal", "unknown"}
+        verdicts |= {pair.whole.verdict for pair in pairs}
+    write_parquet(run, tmp_path / "run.parquet")
+    assert not following.compare(tmp_path / "run.parquet", 0, 100, True, rounds=8)[1]
+    print(mutant, verdicts, outcomes(pairs))

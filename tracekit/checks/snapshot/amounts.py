@@ -98,11 +98,10 @@ class Amounts:
             return None
         at_start = stated & s.named(INIT)
         members = np.flatnonzero(s.members)
+        shows_transfers = len(messages) > 0 and self.is_carried.all()
         if np.array_equal(unique(s.process[at_start]), members):
             stated = at_start
-        elif not len(messages) or not self.is_carried.all():
-            return None
-        elif not np.array_equal(unique(s.process[stated]), members):
+        elif not shows_transfers or not np.array_equal(unique(s.process[stated]), members):
             return None
         change, received = np.zeros(len(stated), np.int64), messages.received < UNRECORDED
         change[messages.at] -= self.carried

@@ -20,7 +20,7 @@ EVERY_SENDER = -1
 
 @immutable
 class Parts(Notes):
-    """The states of processes, or of channels. Each is the `nth` of `times` that its snapshot id has for its subject."""
+    """States of processes or channels. Each is the `nth` of `times` that its snapshot id has for its subject."""
 
     nth: Int64
     times: Int64
