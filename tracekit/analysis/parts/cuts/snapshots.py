@@ -86,15 +86,14 @@ def _too_late(window: Window, number: Int64, s: Snapshots) -> Bool:
 
 
 FIELDS = columns("snapshot.*")
-ALGORITHMS = ("snapshot.chandy-lamport", "snapshot.lai-yang")
 ONE_PART = "in one part, using only snapshots and messages"
 
 CUTS = (
+    # This comes first and always fits: any two snapshots may be compared, so they must stay in one part.
+    Cut(f"{ONE_PART}, with vector clocks", ("snapshot.consistent",), columns=columns("snapshot.*", "vclock")),
     InTime(
-        "by time, with the unfinished snapshots", ALGORITHMS, columns=FIELDS, fits=_fits, carry=_carry,
+        "by time, with the unfinished snapshots", ("snapshot.*",), columns=FIELDS, fits=_fits, carry=_carry,
         forgets_messages=True, needs_all_sends=True,
     ),
-    Cut(ONE_PART, ALGORITHMS, columns=FIELDS),
-    # Any two snapshots may be compared, and what the log omits shows only in all of it.
-    Cut(f"{ONE_PART}, with vector clocks", ("snapshot.consistent",), columns=columns("snapshot.*", "vclock")),
+    Cut(ONE_PART, ("snapshot.*",), columns=FIELDS),
 )  # fmt: skip
