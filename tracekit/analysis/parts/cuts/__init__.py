@@ -14,6 +14,7 @@ from fnmatch import fnmatchcase
 from functools import cache
 
 from tracekit.analysis.parts.cut import Cut, all_columns
+from tracekit.trace.run import NAMED_ONLY
 
 WHOLE = Cut("in one part", ("*",), columns=all_columns)
 """The last resort of every check: all rows and columns in one part."""
@@ -28,4 +29,7 @@ def all_cuts() -> tuple[Cut, ...]:
 
 def cuts_of(check: str) -> list[Cut]:
     """The cuts that name a check. The last one is `WHOLE`."""
+    own = [cut for cut in all_cuts() if check in cut.checks]
+    if own and check in NAMED_ONLY:  # The globs are stored in states, and were written before this check.
+        return [*own, WHOLE]
     return [cut for cut in all_cuts() if any(fnmatchcase(check, glob) for glob in cut.checks)]

@@ -89,7 +89,7 @@ FIELDS = columns("snapshot.*")
 ONE_PART = "in one part, using only snapshots and messages"
 
 CUTS = (
-    # This comes first and always fits: any two snapshots may be compared, so they must stay in one part.
+    # Any two snapshots may be compared, so they must stay in one part.
     Cut(f"{ONE_PART}, with vector clocks", ("snapshot.consistent",), columns=columns("snapshot.*", "vclock")),
     InTime(
         "by time, with the unfinished snapshots", ("snapshot.*",), columns=FIELDS, fits=_fits, carry=_carry,
