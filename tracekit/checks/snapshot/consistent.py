@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from tracekit.base.arrays import isin
+from tracekit.base.arrays import Bool, isin
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.rules.rule import Finding, never, rule, together
@@ -78,7 +78,7 @@ def _recorded_once(r: Recorded) -> Finding:
     differs = stated[earlier] & stated[later] & (value[earlier] != value[later])
     # Ids that start over are those of another run.
     fresh_starts = np.cumsum(s.named(RECORD, INIT) | s.kind(Kind.RESTART))
-    is_next = fresh_starts[later] - fresh_starts[earlier] == 1
+    is_next: Bool = fresh_starts[later] - fresh_starts[earlier] == 1
     cases = states[repeats[differs & is_next]].first("snapshot", "sender")
     anomaly, sentence = ONCE["sender_recorded"]
 

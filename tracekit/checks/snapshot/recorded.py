@@ -106,8 +106,7 @@ class Recorded:
     @cached_property
     def has_all_states(self) -> Bool:
         """Shape (snapshots,): whether the state of every member is logged."""
-        has_all: Bool = (self.state_at[:, self.members] < UNRECORDED).all(axis=1)
-        return has_all
+        return np.asarray((self.state_at[:, self.members] < UNRECORDED).all(axis=1))
 
     def parts_of(self, number: int) -> Int64:
         """The positions of one snapshot's states, followed by those of its channel states."""

@@ -45,7 +45,7 @@ class Sums:
         self.held = np.where(is_logged & self.stated[at], self.value[at], 0).sum(axis=1)
         self.lacks_amount = (is_logged & ~self.stated[at]).any(axis=1)
         self.is_summed = r.has_all_states & ~self.lacks_amount
-        self.lists_channels = (r.channel_at < UNRECORDED).all(axis=1) & r.s.logs_channels
+        self.lists_channels = np.asarray((r.channel_at < UNRECORDED).all(axis=1)) & r.s.logs_channels
 
     @cached_property
     def omits_empty_channels(self) -> bool:
