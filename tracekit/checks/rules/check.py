@@ -34,6 +34,7 @@ class Check:
         string, which leaves the usual sentence.
     only_measures: whether the check has no verdict in a run, because the bound that it judges is not declared.
     on_request: most systems break the rule by design, so it runs only if it is required, or with ``--all``.
+    superseded: whether a more specific check covers the run. This one then runs only if it is named or claimed.
     """
 
     name: str
@@ -47,6 +48,7 @@ class Check:
     why_not: Callable[[Execution], str] | None = field(default=None, kw_only=True)
     only_measures: Callable[[Execution], bool] = field(default=lambda execution: False, kw_only=True)
     on_request: bool = field(default=False, kw_only=True)
+    superseded: Callable[[Execution], bool] = field(default=lambda execution: False, kw_only=True)
 
     @property
     def family(self) -> str:
@@ -89,13 +91,14 @@ def check(
     why_not: Callable[[Execution], str] | None = None,
     only_measures: Callable[[Execution], bool] = lambda execution: False,
     on_request: bool = False,
+    superseded: Callable[[Execution], bool] = lambda execution: False,
 ) -> Callable[[CheckFunction], CheckFunction]:
     """Registers a function as a check; see `Check` for the parameters."""
 
     def register(function: CheckFunction) -> CheckFunction:
         REGISTERED[name] = Check(
             name, function, applies, columns, measured, declared, search, asked,
-            why_not=why_not, only_measures=only_measures, on_request=on_request,
+            why_not=why_not, only_measures=only_measures, on_request=on_request, superseded=superseded,
         )  # fmt: skip
         return function
 
