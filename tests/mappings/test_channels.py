@@ -41,7 +41,8 @@ def test_a_send_to_everyone_ticks_once(tmp_path):
     trace = read(
         tmp_path, [{"p": "b", "k": "send", "peer": "*", "t": 4}], 'lamport = "t"\n[run]\nprocesses = ["a", "b", "c"]'
     )
-    assert (cells(trace, "peer"), cells(trace, "lamport")) == (["a", "c"], [4, None])
+    assert (cells(trace, "peer"), cells(trace, "lamport")) == (["a", "c"], [4, 4])
+    assert not tracekit.analyze(trace)["clock.lamport"].violations
 
 
 def test_one_line_with_several_channels_and_snapshots_without_ids(tmp_path):

@@ -128,6 +128,13 @@ def test_runs_are_checked_separately_if_every_process_starts_again(check):
     assert any("2 runs, checked separately" in sentence for sentence in both_runs.rests_on)
 
 
+@pytest.mark.parametrize("check", BOTH)
+def test_a_process_may_leave_out_the_first_event_of_a_new_run(check):
+    lines = stamped(*BUSY, *second_run())
+    del lines[len(BUSY)]
+    assert not checks()[check].run(Execution(recording("\n".join(lines))), Options()).violations
+
+
 NO_NEW_RUN = {
     "one process goes on": [*BUSY, *second_run("ab")],
     "a crash is recorded": [*BUSY, "a crash", *second_run()],

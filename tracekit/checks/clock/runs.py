@@ -40,11 +40,15 @@ def judge_each_run(clocks: ClocksT, judge: Callable[[ClocksT], Finding]) -> Find
 
 
 def fresh_starts(clocks: CountingClocks) -> Int64:
-    """The rows at which a clock falls as it would in a new run. It may fall to any value if it merges a message's."""
+    """The rows at which a clock falls as it would in a new run.
+
+    That is to less than half, since the run's first events may be missing, or to any value if it merges a message's.
+    """
     rows, timed = clocks.still, clocks.timed
     rows = rows[(clocks.clock[rows] < clocks.clock[timed.before[rows]]) & ~timed.restarted[rows]]
     merges = (clocks.trace.kind[rows] == Kind.RECEIVE) & (clocks.name == "lamport")
-    starts: Int64 = rows[merges | (clocks.clock[rows] <= FIRST_STAMP)]
+    is_low = clocks.clock[rows] <= np.maximum(FIRST_STAMP, clocks.clock[timed.before[rows]] // 2)
+    starts: Int64 = rows[merges | is_low]
     return starts
 
 

@@ -78,12 +78,10 @@ def _sends_and_receives(piece: Trace) -> Bool:
 
 CONTENTS = columns("*.message_*")
 STAMPS = columns("lamport", "vclock", "carried.*", "hlc.*")
-DIRECT = ("channel.delivery", "channel.fifo")
-"""The checks that follow no chains of messages."""
 
 CUTS = (
     InTime(
-        "by time, with the messages in flight", DIRECT, _sends_and_receives, CONTENTS,
+        "by time, with the messages in flight", ("channel.*",), _sends_and_receives, CONTENTS,
         lambda sample: has_ids(sample.trace), carry=_carry, forgets_messages=True,
     ),
     # It finds what windows have forgotten, but cannot see that several messages form a cycle.
@@ -92,7 +90,7 @@ CUTS = (
         proves=False, label=lambda piece, final: Labels(labels_of(piece, "message")),
     ),
     Cut(
-        "in one part, using only the messages", DIRECT,
+        "in one part, using only the messages", ("channel.*",),
         lambda piece: _sends_and_receives(piece) | piece.is_kind(Kind.FAULT), CONTENTS,
     ),
     Cut("in one part, using only timestamps and messages", ("channel.causal-order",), columns=STAMPS),
