@@ -35,6 +35,8 @@ FEEDS: Mapping[str, tuple[str, ...]] = {
     "dht.replication": ("dht.durability",),
     "lock.mutual-exclusion": ("lock.fencing",),
     "partition.ownership": ("partition.order",),
+    "snapshot.chandy-lamport": ("snapshot.consistent",),
+    "snapshot.lai-yang": ("snapshot.consistent",),
     "zab.one-leader": ("zab.same-transaction", "zab.same-history"),
     "zab.same-transaction": ("zab.same-history",),
 }

@@ -116,7 +116,9 @@ def test_the_two_policies(execution: Execution, declared: list[bool], assumed: l
     timeline = Timeline(execution)
     ticks = timeline.named("tick")
     assert timeline.records(ticks).tolist() == declared
-    assert timeline.assumed_whole.processes.tolist() == assumed
+    policy = timeline.assumed_whole
+    assert policy.processes.tolist() == assumed
+    assert (policy.records(ticks) & ~policy.may_end_early).tolist() == assumed
 
 
 def test_a_whole_log_proves_nothing_about_a_sort_of_event_that_it_never_records() -> None:
