@@ -20,8 +20,9 @@ from tracekit.base.arrow_functions import call_function
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import with_subjects
 from tracekit.checks.rules import witness
+from tracekit.checks.rules.assumed_whole import AssumedWhole
 from tracekit.checks.rules.facts import FactsT
-from tracekit.checks.rules.gaps import AssumedWhole, DeclaredWhole, Gaps, whole_run
+from tracekit.checks.rules.gaps import DeclaredWhole, Gaps, whole_run
 from tracekit.checks.rules.sections import sections_of
 from tracekit.execution import Execution, transient
 from tracekit.results import Violation
