@@ -131,6 +131,19 @@ def colored_snapshots() -> Iterator[Sample]:
         yield Sample(f"snapshot-{anomaly}", about, check, anomaly, partial(trace, [*rows, *states], claims=(check,)))
 
 
+def snapshot_results() -> Iterator[Sample]:
+    """A snapshot of which only the results are logged."""
+    check = "snapshot.consistent"
+    rows = [
+        snapshot_row("a", "record", value=20, total=100),
+        snapshot_row("b", "record", value=70),
+        snapshot_row("a", "channel_state", channel_from="b", value=5),
+        snapshot_row("b", "channel_state", channel_from="a", value=0),
+    ]
+    about = "No markers are logged, but the states and channels add up to 95 instead of 100."
+    yield Sample("snapshot-results-do-not-add-up", about, check, "total-not-conserved", partial(trace, rows))
+
+
 HEALTHY_SNAPSHOTS = tuple(
     simulated(
         name, f"Three bank processes take snapshots with the algorithm of {who}; everything holds.", "", "",
