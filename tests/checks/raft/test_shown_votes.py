@@ -26,11 +26,11 @@ RULE = "raft.leader-quorum"
 START = [f'{name} raft.init raft.term=0 raft.role=follower raft.vote=""' for name in "abc"]
 CAMPAIGN = "a raft.become_candidate raft.term=1 raft.role=candidate raft.vote=a"
 LEAD = "a raft.become_leader raft.role=leader"
-VOTE = "b raft.vote raft.term=1 raft.vote=a"
-REPORT = "b raft.state raft.term=1 raft.vote=a"
+SEEN_LEADING = "a raft.state raft.role=leader"
+VOTE = "b raft.state raft.term=1 raft.vote=a"
 NO_VOTE = 'b raft.state raft.term=1 raft.vote=""'
 HEARTBEAT = ["a send raft.append_entries message=1 peer=b", "b receive raft.append_entries message=1 peer=a"]
-FOR_ANOTHER = ["b raft.vote raft.term=1 raft.vote=c", "c raft.become_candidate raft.term=1 raft.vote=c"]
+FOR_ANOTHER = ["b raft.state raft.term=1 raft.vote=c", "c raft.become_candidate raft.term=1 raft.vote=c"]
 
 
 def judge(trace: Trace) -> CheckResult:
@@ -45,16 +45,19 @@ def run(lines: list[str], clock: str = "") -> Trace:
 @pytest.mark.parametrize(
     ("lines", "clock", "verdict"),
     [
-        ([REPORT, LEAD, *HEARTBEAT], "index", HOLDS),
-        ([REPORT, LEAD, *HEARTBEAT], "", HOLDS),
+        ([VOTE, LEAD, *HEARTBEAT], "index", HOLDS),
+        ([VOTE, LEAD, *HEARTBEAT], "", HOLDS),
         ([VOTE, LEAD], "time_ns", HOLDS),
         ([LEAD, VOTE], "", HOLDS),
         ([LEAD, VOTE], "time_ns", UNKNOWN),
         ([LEAD, VOTE], "index", VIOLATED),
-        ([LEAD, REPORT], "index", UNKNOWN),
-        ([LEAD, NO_VOTE, REPORT], "index", VIOLATED),
-        ([LEAD, *HEARTBEAT, NO_VOTE, REPORT], "", VIOLATED),
-        ([LEAD, *HEARTBEAT, REPORT], "", UNKNOWN),
+        ([SEEN_LEADING, VOTE], "index", UNKNOWN),
+        ([LEAD, VOTE, VOTE], "index", UNKNOWN),
+        ([SEEN_LEADING, NO_VOTE, VOTE, VOTE], "index", VIOLATED),
+        ([LEAD, NO_VOTE, VOTE], "index", VIOLATED),
+        ([LEAD, *HEARTBEAT, NO_VOTE, VOTE], "", VIOLATED),
+        ([LEAD, *HEARTBEAT, VOTE], "", VIOLATED),
+        ([LEAD, *HEARTBEAT, VOTE, VOTE], "", UNKNOWN),
         ([LEAD, HEARTBEAT[0], f"{HEARTBEAT[1]} raft.term=1 raft.vote=a"], "", UNKNOWN),
         (["b raft.state raft.term=2 raft.vote=a", LEAD], "index", VIOLATED),
         ([LEAD, *HEARTBEAT], "", VIOLATED),

@@ -60,10 +60,25 @@ def _is_in_time(raft: ServerStates, vote: Int64, election: Int64) -> Answers:
     # Unless the line is the vote itself, that was cast at some time since the last line that showed the server's vote.
     previous = raft.before(raft.carry_forward(np.arange(len(raft.rows)), raft.present("raft.vote")))[vote]
     was_late_before = (previous >= 0) & _follows(raft, previous, election)
-    is_surely_late = is_late & (raft.named("raft.vote")[vote] | was_late_before)
+    is_surely_late = is_late & (_is_cast_there(raft, vote, election) | was_late_before)
     if not len(raft.time_rank):
         is_late |= _has_later_timestamp(raft, vote, election)
     return np.where(is_surely_late, NO, np.where(is_late, MAYBE, YES))
+
+
+def _is_cast_there(raft: ServerStates, vote: Int64, election: Int64) -> Bool:
+    """Whether each vote is logged as it is cast, and not by a later report of the server's state.
+
+    States may be polled if the election has no event of its own, or if the voter ever repeats an unchanged state.
+    A part of a run may lack those repeats.
+    """
+    if raft.trace.outline is not None:
+        return np.zeros(len(vote), np.bool_)
+    shows_vote = raft.kind(Kind.INTERNAL) & raft.present("raft.vote")
+    is_unchanged = (raft.vote == raft.before(raft.vote)) & (raft.term == raft.before(raft.term))
+    is_polled = raft.shows(shows_vote & is_unchanged)
+    is_cast: Bool = shows_vote[vote] & ~is_polled[raft.process[vote]] & raft.named("raft.become_leader")[election]
+    return is_cast
 
 
 def _follows(raft: ServerStates, later: Int64, earlier: Int64) -> Bool:
