@@ -101,6 +101,7 @@ def violated(check: str, **facts: object) -> CheckResult:
         (violated(VOTE), violated("consistency.linearizable"), Link.NONE),
         (violated("raft.leader-quorum", term=5, group="a"), violated(LEADERS, term=5, group="a"), Link.DIRECT),
         (violated("raft.leader-quorum", term=5, group="a"), violated(LEADERS, term=5, group="b"), Link.NONE),
+        (violated("raft.leader-quorum", term=5, cluster="a"), violated(LEADERS, term=5, cluster="b"), Link.NONE),
     ],
 )
 def test_only_rules_that_rest_on_each_other_are_linked(cause: CheckResult, effect: CheckResult, expected: Link) -> None:

@@ -143,8 +143,12 @@ def _link_in_raft(cause: CheckResult, effect: CheckResult) -> Link:
     if compare is None:
         return Link.NONE
     facts = effect.violations[0].facts
-    same_group = [one.facts for one in cause.violations if one.facts.get("group") == facts.get("group")]
+    same_group = [one.facts for one in cause.violations if _group_of(one.facts) == _group_of(facts)]
     return max((compare(one, facts) for one in same_group), default=Link.NONE)
+
+
+def _group_of(facts: Facts) -> tuple[object, object]:
+    return facts.get("cluster"), facts.get("group")
 
 
 def _is_same_instance(cause: CheckResult, effect: CheckResult) -> bool:
