@@ -86,9 +86,20 @@ def test_a_repeated_line_with_a_call_and_its_response(fraction, expected, tmp_pa
     assert result.verdict == expected
 
 
-def test_a_repeat_that_leaves_a_history_undecided_is_named(tmp_path):
-    calls = ["invoke write 1", "ok write 1", "invoke read nil", "invoke read nil", "ok read 1"]
+def with_repeated_read(tmp_path, *responses):
+    calls = ["invoke write 1", "ok write 1", "invoke read nil", "invoke read nil", *responses]
     lines = ["{{:process 0 :type :{} :f :{} :value {}}}\n".format(*call.split()) for call in calls]
     (tmp_path / "history.edn").write_text("".join(lines))
-    assert tracekit.analyze(tmp_path / "history.edn")["consistency.linearizable"].tried[-1] == "if not: --repeats drop"
-    assert tracekit.analyze(tmp_path / "history.edn", repeats="drop").verdict == "holds"
+    return tmp_path / "history.edn"
+
+
+def test_a_repeat_that_leaves_a_history_undecided_is_named(tmp_path):
+    path = with_repeated_read(tmp_path, "ok read 1", "ok read 1")
+    assert tracekit.analyze(path)["consistency.linearizable"].tried[-1] == "if not: --repeats drop"
+    assert tracekit.analyze(path, repeats="drop").verdict == "holds"
+
+
+@pytest.mark.parametrize("options", [{}, {"repeats": "keep"}, {"repeats": "drop"}])
+@pytest.mark.parametrize(("response", "expected"), [("ok read 1", "holds"), ("ok read nil", "violated")])
+def test_a_read_has_one_verdict_whether_it_was_retried_or_shipped_twice(options, response, expected, tmp_path):
+    assert tracekit.analyze(with_repeated_read(tmp_path, response), **options).verdict == expected
