@@ -113,6 +113,26 @@ def test_other_lines_must_tick(check, lines):
     assert verdict(check, stamped(*STARTING, *lines, *STOPPING)) == "violated"
 
 
+@pytest.mark.parametrize("check", BOTH)
+@pytest.mark.parametrize(("late_by", "expected"), [(1, "holds"), (2, "holds"), (3, "violated"), (12, "violated")])
+def test_a_shutdown_line_may_show_an_old_clock_only_after_a_short_race(check, late_by, expected):
+    lines = stamped(*BUSY, *work(times=12), "a internal stopping !", *work("a", late_by))
+    lines.append(lines.pop(-1 - late_by))
+    assert verdict(check, lines) == expected
+
+
+@pytest.mark.parametrize("check", BOTH)
+def test_a_clock_that_is_reset_at_its_last_line_is_a_violation(check):
+    assert verdict(check, stamped(*BUSY, "a internal recovered ^")) == "violated"
+
+
+@pytest.mark.parametrize("check", BOTH)
+def test_each_run_may_have_its_own_start_up_and_shutdown(check):
+    first = stamped(*STARTING, *BUSY, *STOPPING)
+    second = stamped(*STARTING, *work(), *ring(11), *STOPPING)
+    assert verdict(check, first + second) == "holds"
+
+
 # Several runs in one log
 
 

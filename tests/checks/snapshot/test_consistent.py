@@ -159,6 +159,22 @@ def test_the_vectors_of_states_show_an_inconsistent_cut() -> None:
     assert "vclock is missing" in judge([*vectors(1, a=[3, 0], b=[3, 2]), record("c")]).reasons[0]
 
 
+@pytest.mark.parametrize("complete", [False, True])
+@pytest.mark.parametrize(("seen_of_a", "exit_code"), [(9, 0), (10, 1)])
+def test_vectors_that_only_states_have_are_judged_as_cuts(seen_of_a: int, exit_code: int, complete: bool) -> None:
+    trace = built(vectors(1, a=[3, 0], b=[3, 2]) + vectors(2, a=[9, 4], b=[seen_of_a, 7]))
+    result = tracekit.analyze(trace, complete=complete)
+    assert [check.check for check in result.required] == [NAME]
+    assert result.exit_code == exit_code
+
+
+def test_vector_clocks_stay_required_if_they_are_asked_for_or_stamp_events() -> None:
+    states = vectors(1, a=[3, 0], b=[3, 2])
+    assert tracekit.analyze(built(states), checks=["clock.*"])["clock.vector"].required
+    assert tracekit.analyze(built(states, claims=("clock.*",)))["clock.vector"].required
+    assert tracekit.analyze(built([*states, {**send("a", "b", 1), "vclock": [1, 0]}])).exit_code == 1
+
+
 def test_clocks_that_seem_to_count_markers_raise_no_alarm() -> None:
     rows = [row for id in (1, 2, 3) for row in vectors(id, a=[3 * id, 3 * id - 3], b=[3 * id + 1, 3 * id - 1])]
     result = judge(rows)

@@ -2,7 +2,7 @@
 
 A sort of line is one of them if it never advances the clock, and most of its lines come before their process's first
 tick or after its last. The sorts are the names of internal events, and unnamed internal events that still have the
-timestamp zero.
+timestamp zero. A line that shows the clock falling is always judged.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ def find_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
     on_edge = np.bincount(sort, idle & (at_start | at_end))
     is_printing = 2 * on_edge > np.bincount(sort, idle)
     is_unnamed_zero = trace.is_kind(Kind.INTERNAL) & (sort == 0) & at_start
-    printed: Bool = (idle & is_printing[sort]) | is_unnamed_zero
+    printed: Bool = (idle & is_printing[sort] & ~_has_fallen(timed, clock)) | is_unnamed_zero
 
     # The line before the first tick stays, because it shows from which value the clock ticked.
     before_tick = timed.before[ticks & (timed.before >= 0)]
@@ -38,6 +38,17 @@ def find_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
 def may_be_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
     """Shape (n,): the rows of a part that may only print the clock, depending on where the run's logs end. O(n)."""
     return _never_ticking(trace, timed, _edges(trace, timed, clock, zero)[0])[0]
+
+
+def _has_fallen(timed: Timed, clock: Int64) -> Bool:
+    """Which rows show a lower clock than the previous one, by more than a race between threads explains."""
+    has_fallen: Bool = (timed.before >= 0) & (clock < clock[timed.before])
+    racing = np.flatnonzero(has_fallen & (timed.program.index >= MIN_RUNNING))
+    earlier = timed.before[racing]
+    for _ in range(MAX_RACING):
+        earlier = np.where(timed.before[earlier] >= 0, timed.before[earlier], earlier)
+        has_fallen[racing] &= clock[racing] != clock[earlier]
+    return has_fallen
 
 
 def _edges(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> tuple[Bool, Bool, Bool]:
@@ -51,7 +62,10 @@ def _edges(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> tuple[Bool, 
     # A process that never ticks may have done nothing but start, which took it no more lines than the others.
     is_idle = last < 0
     first[is_idle], last[is_idle] = first[~is_idle].max(initial=0), len(trace)
-    return ticks, timed.present & zero & (position < first[process]), position > last[process]
+    at_start = timed.present & zero & (position < first[process])
+    # After a single tick, nothing tells a shutdown from a clock that is stuck.
+    at_end = (position > last[process]) & (np.count_nonzero(ticks) > 1)
+    return ticks, at_start, at_end
 
 
 def _never_ticking(trace: Trace, timed: Timed, ticks: Bool) -> tuple[Bool, Int64]:

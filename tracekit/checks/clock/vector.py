@@ -274,11 +274,9 @@ class VectorClocks(CountingClocks):
         """
         rows, component, process = errors.at, errors.component, self.trace.process
         send, before = self.sends(rows), self.timed.before[rows]
-        here, known, brought = (
-            self.entries(rows, component),
-            self.entries(before, component),
-            self.brought(rows, component),
-        )
+        here = self.entries(rows, component)
+        known = self.entries(before, component)
+        brought = self.brought(rows, component)
         own, about = process[rows] == component, (process[send] == component) & (send >= 0)
         jumped = here - np.maximum(known, brought) - self.convention.may[self.trace.kind[rows]]
         late = ~own & (about | ((before >= 0) & (self.trace.kind[before] == Kind.RECEIVE)))
@@ -381,9 +379,18 @@ class Contradicted(Facts):
         return known[present[known.at] & ((known.other < 0) | present[known.other])]
 
 
+def _stamps_only_snapshots(execution: Execution) -> bool:
+    """Whether only recorded states have vectors. Those give a cut, and leave out every event that ticked."""
+    trace = execution.trace
+    if "snapshot.record" not in trace.names or "vclock" not in trace:
+        return False
+    is_state = trace.named("snapshot.record", "snapshot.channel_state")
+    return bool(is_state[trace.columns["vclock"].present].all())
+
+
 @rule(
     VectorClocks, "clock.vector", "event", fields=("vclock", "carried.vclock", "message"),
-    allows_for_missing=True, applies=VectorClocks.recorded,
+    allows_for_missing=True, applies=VectorClocks.recorded, superseded=_stamps_only_snapshots,
 )  # fmt: skip
 def vector(clocks: VectorClocks) -> Finding:
     """Recorded vector timestamps match those that follow from program order and messages."""
