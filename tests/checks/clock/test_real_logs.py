@@ -94,6 +94,22 @@ def test_a_second_multicast_must_tick(check):
     assert result(check, multicast(*again)).violations_total == 1
 
 
+# Logs without message ids
+
+
+@pytest.mark.parametrize(
+    ("physical", "logical", "complete", "exit_code"),
+    [(1000, 2, False, 0), (1001, 0, True, 0), (990, 5, False, 3), (990, 5, True, 1), (1000, 0, True, 1)],
+)
+def test_a_hybrid_clock_must_merge_although_messages_have_no_ids(physical, logical, complete, exit_code):
+    run = recording(f"""
+        a internal hlc.physical_ns=1000 hlc.logical=0
+        a send peer=b hlc.physical_ns=1000 hlc.logical=1
+        b receive peer=a hlc.physical_ns={physical} hlc.logical={logical}
+    """)
+    assert tracekit.analyze(run, complete=complete).exit_code == exit_code
+
+
 # Lines that only print the clock
 
 STARTING = [f"{name} internal {step} !" for name in "abc" for step in ("starting", "listening")]

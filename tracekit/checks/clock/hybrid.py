@@ -7,7 +7,7 @@ from collections.abc import Mapping
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, factorize, isin
 from tracekit.base.statements import Assumed, Statement
 from tracekit.checks.clock.convention import CLASS_OF, CLASSES, Convention, is_convention
 from tracekit.checks.clock.lamport import LamportClocks
@@ -28,6 +28,7 @@ from tracekit.checks.clock.logical import (
 )
 from tracekit.checks.clock.picture import comparison
 from tracekit.checks.clock.timed import Timed, may_have_learned
+from tracekit.checks.clock.unpaired import can_count, find_shortfalls
 from tracekit.checks.clock.vector import VectorClocks
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
@@ -182,7 +183,19 @@ class HybridClocks(LogicalClocks):
 )  # fmt: skip
 def hybrid(clocks: HybridClocks) -> Finding:
     """Recorded hybrid logical clocks grow along each process and across each message, and track physical time."""
-    return clocks.finding(facts=_leads(clocks))
+    return clocks.finding(_count_sends(clocks), facts=_leads(clocks))
+
+
+def _count_sends(clocks: HybridClocks) -> Finding:
+    """Judges receives without ids. Hybrid clocks count no events, so only a declaration rules out missing sends."""
+    if not can_count(clocks):
+        return Finding(0)
+    counters, counter_rank = factorize(clocks.logical)
+    rank = factorize(clocks.physical)[1] * len(counters) + counter_rank
+    tick = int(clocks.convention.must[Kind.RECEIVE])
+    return find_shortfalls(
+        clocks, rank, lambda rows, _: rank[rows] - tick, NOT_AFTER_SEND, may_lack_sends=not clocks.whole
+    )
 
 
 def _leads(clocks: HybridClocks) -> dict[str, int]:

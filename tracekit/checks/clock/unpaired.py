@@ -14,7 +14,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, combine_codes, factorize, isin, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
-from tracekit.checks.clock.logical import DECLARE, Account, CountingClocks
+from tracekit.checks.clock.logical import DECLARE, Account, CountingClocks, LogicalClocks
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.gaps import Gaps
 from tracekit.checks.rules.rule import Finding, never
@@ -29,15 +29,21 @@ Known = Callable[[Int64, int], Int64]
 
 
 def count_sends(clocks: CountingClocks, known: Known, code: int) -> Finding:
-    """Finds the first receive on each channel for which too few sends are early enough. O(p r log n)."""
-    if clocks.messages.identified or len(clocks.carrying) or len(clocks.errors):
+    """Like `find_shortfalls`, for clocks whose values show whether the log has all sends."""
+    if len(clocks.carrying) or not can_count(clocks) or not _counts_from_start(clocks):
         return Finding(0)
+    return find_shortfalls(clocks, clocks.clock, known, code, may_lack_sends=False)
+
+
+def find_shortfalls(clocks: LogicalClocks, stamp: Int64, known: Known, code: int, *, may_lack_sends: bool) -> Finding:
+    """Finds the first receive on each channel for which too few sends are early enough. O(p r log n).
+
+    stamp: shape (n,): each event's own clock, on the scale of `known`.
+    """
     trace, peer, rows = clocks.trace, np.asarray(clocks.peer, np.int64), clocks.execution.program_order.rows
     sends, receives = (rows[trace.kind[rows] == kind] for kind in (Kind.SEND, Kind.RECEIVE))
-    if not len(receives) or not _can_count(clocks, np.append(sends, receives)):
-        return Finding(0)
     receiver = trace.process[receives].astype(np.int64)
-    ends = Ends(len(trace.processes), trace.process[sends], peer[sends], clocks.clock[sends])
+    ends = Ends(len(trace.processes), trace.process[sends], peer[sends], stamp[sends])
     fitting, early = counts = np.zeros((2, len(receives)), np.int64)
     for sender in unique(trace.process[sends]).tolist():
         mine = np.flatnonzero((peer[receives] == sender) | (peer[receives] == NOBODY))
@@ -65,21 +71,32 @@ def count_sends(clocks: CountingClocks, known: Known, code: int) -> Finding:
 
     why = Statement(Why.EVENTS_MISSING, f"its clock is correct only if a send was not recorded{DECLARE}")
     explained = (peer[receives[short]] == NOBODY) & (not clocks.whole)
-    if not trace.run.channels.get("reliable") and trace.run.channels.get("duplicates", True):
+    if may_lack_sends:
+        explained[:] = True
+    elif not trace.run.channels.get("reliable") and trace.run.channels.get("duplicates", True):
         explained |= early[short] > 0
         advice = "if that is impossible, set assume.channels.duplicates = false in tracekit.toml"
         why = Statement(Why.EVENTS_MISSING, f"its clock is correct only if a message arrived twice; {advice}")
     return never(Facts(receives[short]), describe, explained, why, examined=len(receives))
 
 
-def _can_count(clocks: CountingClocks, ends: Int64) -> bool:
-    """Whether no message is matched, all have timestamps, and nothing shows that the log lacks sends."""
-    messages, first = clocks.messages, clocks.timed.first
-    if (messages.send_of >= 0).any() or not clocks.timed.present[ends].all():
+def can_count(clocks: LogicalClocks) -> bool:
+    """Whether no message is matched, all have timestamps that are right so far, and the log shows no gap."""
+    trace, messages = clocks.trace, clocks.messages
+    if messages.identified or (messages.send_of >= 0).any() or len(clocks.errors):
         return False
-    gaps, ticks = clocks.execution.derive(Gaps), (clocks.trace.kind != Kind.RECEIVE) | (clocks.name == "vclock")
-    begins, steps = clocks.clock[first[ticks[first]]], (clocks.clock - clocks.clock[clocks.timed.before])
-    steps = steps[clocks.timed.next & ticks & (steps > 0)]
-    if not len(begins) or (begins > 1).any() or len(unique(steps)) > 1:
+    is_stamped = clocks.timed.present[trace.is_kind(Kind.SEND, Kind.RECEIVE)]
+    if not trace.is_kind(Kind.RECEIVE).any() or not is_stamped.all():
         return False
+    gaps = clocks.execution.derive(Gaps)
     return not len(gaps.rows_after_gap) and not gaps.skipped(lambda field: field == "peer")
+
+
+def _counts_from_start(clocks: CountingClocks) -> bool:
+    """Whether the clocks begin at their first tick and advance evenly, so that they skip no send."""
+    timed = clocks.timed
+    only_ticks = (clocks.trace.kind != Kind.RECEIVE) | (clocks.name == "vclock")
+    begins = clocks.clock[timed.first[only_ticks[timed.first]]]
+    step = clocks.clock - clocks.clock[timed.before]
+    step_sizes = unique(step[timed.next & only_ticks & (step > 0)])
+    return len(begins) > 0 and not (begins > 1).any() and len(step_sizes) <= 1
