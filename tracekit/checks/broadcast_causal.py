@@ -34,13 +34,18 @@ class CausalPast:
     """
 
     def __init__(self, b: Broadcasts) -> None:
-        self.view, self.positions = b, b.positions
-        broadcasts, delivered = _named(b.broadcast), _named(b.delivered)
+        self.view = b
+        self.positions = b.positions
+        broadcasts = _named(b.broadcast)
+        delivered = _named(b.delivered)
         broadcasts = broadcasts[np.bincount(broadcasts.message)[broadcasts.message] == 1]
         first = replace(delivered, incarnation=b.process[delivered.at]).first("incarnation", "message")
         case, source = first.join(broadcasts, "message")
-        at, send, program = b.rows[first.at[case]], b.rows[broadcasts.at[source]], b.execution.program_order
-        send_of, none = np.full(len(b.rows), -1), np.empty(0, np.int64)
+        at = b.rows[first.at[case]]
+        send = b.rows[broadcasts.at[source]]
+        program = b.execution.program_order
+        send_of = np.full(len(b.rows), -1)
+        none = np.empty(0, np.int64)
         send_of[at] = send
         messages = Messages(b.trace, send_of, np.full(len(b.rows), -1), none, none, Origin.MATCHED)
         self.order = HappensBefore.of_messages(b.trace, program, messages)
@@ -69,9 +74,13 @@ class CausalPast:
 
     def describe(self, early: Deliveries, late: Deliveries) -> Violation:
         """The violation of a delivery that did not wait for another."""
-        b, chain = self.view, self.order.path(int(late.send), int(early.send))
+        b = self.view
+        chain = self.order.path(int(late.send), int(early.send))
         delivery, send, cause = self.positions[[early.at, early.send, late.send]]
-        receiver, sender, message, awaited = b.name(delivery), b.name(send), b.message(send), b.message(cause)
+        receiver = b.name(delivery)
+        sender = b.name(send)
+        message = b.message(send)
+        awaited = b.message(cause)
         if len(chain) == 2:
             why = f"{sender} had broadcast {awaited} first"
         elif len(chain) == 3:
@@ -109,21 +118,25 @@ def _named(events: MessageEvents) -> MessageEvents:
 def causal_order(b: Broadcasts) -> Finding:
     """A process delivers a message only after it has delivered all that were broadcast causally before it."""
     past = CausalPast(b)
-    deliveries, undelivered = past.deliveries, past.undelivered()
+    deliveries = past.deliveries
+    undelivered = past.undelivered()
     deliveries = deliveries[order_by(past.order.lamport(deliveries.at), deliveries.at)]
     due = deliveries + undelivered
 
     # Two recorded deliveries prove more than an absent one, so they are preferred.
-    reordered, skipped = find_awaited(past.order, deliveries, deliveries), find_awaited(past.order, deliveries, due)
+    reordered = find_awaited(past.order, deliveries, deliveries)
+    skipped = find_awaited(past.order, deliveries, due)
     awaited = np.where(reordered >= 0, reordered, skipped)
-    early, late = deliveries[awaited >= 0], due[awaited[awaited >= 0]]
+    early = deliveries[awaited >= 0]
+    late = due[awaited[awaited >= 0]]
     is_certain = (late.at >= 0) & past.in_one_incarnation(early.at, late.at)
     is_whole = b.records(b.named("broadcast.deliver"))[early.receiver]
 
     examined = _count_dependent(past)
     why = Statement(Why.EVENTS_MISSING, "it depends on a message whose earlier delivery there may not be recorded")
     unknown = Statement(Why.EVENTS_MISSING, "no unique broadcast of its message is recorded before it")
-    cases, explained = Facts(past.positions[early.at]), ~(is_certain | is_whole)
+    cases = Facts(past.positions[early.at])
+    explained = ~(is_certain | is_whole)
     in_order = never(
         cases, lambda i: past.describe(early[i], late[i]), explained, why, certain=is_certain, examined=examined
     )
@@ -133,7 +146,8 @@ def causal_order(b: Broadcasts) -> Finding:
 
 def _count_dependent(past: CausalPast) -> int:
     """How many deliveries had to wait for another message. No other one could have broken the rule."""
-    process, order = past.order.trace.process, past.order
+    process = past.order.trace.process
+    order = past.order
     sends = past.sends[order_by(order.program.index[past.sends])]
     is_independent = order.last_receive[sends] < 0
     is_first = isin(np.arange(len(sends)), np.unique(process[sends], return_index=True)[1])

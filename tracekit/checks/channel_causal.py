@@ -61,7 +61,8 @@ def causal_order(c: Channels) -> Finding:
 
 def _first_receipts(c: Channels, order: HappensBefore) -> tuple[Int64, Int64]:
     """The rows of each message's first receipt at each process, and those of the receives that cannot be judged."""
-    send_of, receives = c.messages.send_of, np.flatnonzero(c.trace.is_kind(Kind.RECEIVE))
+    send_of = c.messages.send_of
+    receives = np.flatnonzero(c.trace.is_kind(Kind.RECEIVE))
     unclear = np.concatenate([receives[send_of[receives] < 0], c.messages.uncertain, order.unordered])
     rows = difference(receives, unclear)
     rows = rows[order_by(order.program.index[rows])]
@@ -78,7 +79,8 @@ def _count_comparable(receipts: Deliveries) -> int:
 def _first_of_multicast(c: Channels) -> Int64:
     """Shape (n,): each row itself, except for sends that continue a multicast. Those took place with its first."""
     program = c.execution.program_order
-    rows, before = program.rows[1:], program.rows[:-1]
+    rows = program.rows[1:]
+    before = program.rows[:-1]
     is_next = (c.trace.process[rows] == c.trace.process[before]) & (c.trace.seq[rows] == c.trace.seq[before] + 1)
     is_same = is_next & _have_same_mark(c, rows, before)
     copies, firsts = find_copies(c.trace, rows[is_same], before[is_same])
@@ -102,10 +104,13 @@ def _describe(c: Channels, order: HappensBefore, early: Deliveries, late: Delive
             return f"message {c.messages.name(int(receipt.at))}"
         return f"the message sent at {c.event(int(c.messages.send_of[receipt.at]))}"
 
-    receiver, first, second = c.process(int(early.at)), c.process(int(late.send)), c.process(int(early.send))
-    why = f"{first} had sent {name(late)} first" if first == second else (
-        f"{second} sent {name(early)} causally after {first} had sent {name(late)}"
-    )  # fmt: skip
+    receiver = c.process(int(early.at))
+    first = c.process(int(late.send))
+    second = c.process(int(early.send))
+    if first == second:
+        why = f"{first} had sent {name(late)} first"
+    else:
+        why = f"{second} sent {name(early)} causally after {first} had sent {name(late)}"
     chain = order.path(int(late.send), int(early.send)).tolist()
     sends = c.messages.send_of[[late.at, early.at]].tolist()
     violation = c.violation(

@@ -61,7 +61,8 @@ class _Calls:
     """
 
     def __init__(self, trace: Trace, operations: Operations) -> None:
-        self.trace, self.operations = trace, operations
+        self.trace = trace
+        self.operations = operations
         self.seq = trace.seq[operations.row]
         self.is_answered = operations.completion >= 0
         given, returned, _ = coded(operations)
@@ -77,15 +78,18 @@ class _Calls:
 
     def abandoned_and_next_answered(self) -> tuple[Int64, Int64]:
         """The unnumbered calls without a response, and for each the next call of its client that has one."""
-        operations, op = self.operations, self.trace.get("op")
+        operations = self.operations
+        op = self.trace.get("op")
         order = order_by(operations.process, self.seq)
         is_open = ~self.is_answered & ~operations.doubtful
         if op is not None:
             is_open &= ~op.has(operations.row)
-        open_at, answered_at = np.flatnonzero(is_open[order]), np.flatnonzero(self.is_answered[order])
+        open_at = np.flatnonzero(is_open[order])
+        answered_at = np.flatnonzero(self.is_answered[order])
         following = np.searchsorted(answered_at, open_at)
         has_next = following < len(answered_at)
-        abandoned, answered = order[open_at[has_next]], order[answered_at[following[has_next]]]
+        abandoned = order[open_at[has_next]]
+        answered = order[answered_at[following[has_next]]]
         same_client = operations.process[abandoned] == operations.process[answered]
         return abandoned[same_client], answered[same_client]
 
@@ -95,7 +99,9 @@ class _Calls:
         It has if it waited at least as long as the next response took. Without timestamps, it has if it completed a
         call before, since a pipeline is filled at the start. A part of a run may lack the rows that show either.
         """
-        trace, operations, time = self.trace, self.operations, self.trace.get("time_ns")
+        trace = self.trace
+        operations = self.operations
+        time = self.trace.get("time_ns")
         if trace.outline is not None:
             return np.zeros(len(abandoned), np.bool_)
         rows = np.stack([operations.row[abandoned], operations.row[answered], operations.completion[answered]])

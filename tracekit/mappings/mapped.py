@@ -636,7 +636,8 @@ def _clocks(
     target: str, columns: Mapping[str, Values], declared: Sequence[str], reader: _Reader, rows: NDArray[np.int64]
 ) -> tuple[tuple[str, ...], AnyColumn, tuple[str, ...]]:
     """Returns the processes in component order, the clocks, and what was inferred. Clocks may be lists or objects."""
-    hosts, recorded = columns["process"], columns[target]
+    hosts = columns["process"]
+    recorded = columns[target]
     values = [None if code < 0 else recorded.items[code] for code in recorded.codes.tolist()]
     if not any(isinstance(value, dict) for value in values):
         return tuple(declared), from_values(values, pa.list_(pa.int64())), ()

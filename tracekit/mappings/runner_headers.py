@@ -50,9 +50,12 @@ def _any_header() -> re.Pattern[bytes]:
 def strip_headers(data: bytes) -> tuple[bytes, list[Header]]:
     """Returns a text without what test runners wrote, but with the same line numbers, and their lines."""
     lines = data if b"\n" in data else data.replace(b"\r", b"\n")
-    text, sorts = b"\n" + lines, list(HEADERS)
+    text = b"\n" + lines
+    sorts = list(HEADERS)
     headers: list[Header] = []
-    kept, line, done = [], 0, 0
+    kept = []
+    line = 0
+    done = 0
     for match in _any_header().finditer(text):
         assert match.lastindex is not None, "each pattern has one group"
         kept.append(text[done : match.start() + 1])
@@ -96,7 +99,8 @@ class Progress:
 
     def advance(self, header: Header) -> None:
         """Takes in the next header."""
-        sort, name = header.sort, header.name
+        sort = header.sort
+        name = header.name
         if sort.startswith("go"):
             self._advance_go(sort, name)
         elif sort.startswith("course"):
@@ -116,7 +120,11 @@ class Progress:
         self.number += 1
         self.runs[name] = self.runs.get(name, 0) + 1
         self.test = name if self.runs[name] == 1 else f"{name}#{self.runs[name]}"
-        self.step, self.is_mixed, self.running, self.in_go_test, self.steps = "", False, [], False, 0
+        self.step = ""
+        self.is_mixed = False
+        self.running = []
+        self.in_go_test = False
+        self.steps = 0
 
     def _advance_go(self, sort: str, name: str) -> None:
         if sort == "go ends":

@@ -36,7 +36,8 @@ def find_sends(trace: Trace) -> Int64 | None:
 
 def _lamport_codes(trace: Trace) -> tuple[Int64, Int64, Int64] | None:
     """The rows of the sends and of the receives that have a message's timestamp, and that timestamp by row."""
-    own, carried = trace.get("lamport"), trace.get("carried.lamport")
+    own = trace.get("lamport")
+    carried = trace.get("carried.lamport")
     if own is None or carried is None or carried.texts is not None:
         return None
     sends, receives = _ends(trace, own.present, carried.present)
@@ -47,7 +48,8 @@ def _lamport_codes(trace: Trace) -> tuple[Int64, Int64, Int64] | None:
 
 def _vector_codes(trace: Trace) -> tuple[Int64, Int64, Int64] | None:
     """Like `_lamport_codes`, with one number for each distinct vector."""
-    own, carried = trace.lists("vclock"), trace.lists("carried.vclock")
+    own = trace.lists("vclock")
+    carried = trace.lists("carried.vclock")
     if own is None or carried is None or not trace.components:
         return None
     sends, receives = _ends(trace, own.present, carried.present)
@@ -72,11 +74,14 @@ def _fitting_sends(process: Int64, peer: Int64, stamp: Int64, sends: Int64, rece
         if sender is not None:
             keys.append(np.append(process[sends], sender))
         distinct, code = factorize(combine_codes(*keys))
-        of_sends, of_receives = code[: len(sends)], code[len(sends) :]
+        of_sends = code[: len(sends)]
+        of_receives = code[len(sends) :]
         totals = [np.bincount(of_sends, weights, len(distinct)) for weights in (None, sends)]
         return np.array(totals, np.int64)[:, of_receives]
 
-    receiver, sender, anyone = process[receives], peer[receives], np.full(len(receives), NOBODY)
+    receiver = process[receives]
+    sender = peer[receives]
+    anyone = np.full(len(receives), NOBODY)
     from_named = tally(receiver, sender) + tally(anyone, sender)
     from_any = tally(receiver) + tally(anyone) - tally(anyone, receiver)
     return np.where(sender == NOBODY, from_any, from_named)

@@ -424,7 +424,7 @@ class HappensBefore:
         if self.origin is Origin.MATCHED:
             return Statement(Link.MESSAGE, "message matched by its position on the channel")
         if self.origin is Origin.STAMPED:
-            return Statement(Link.MESSAGE, "message matched by the timestamp that it carried")
+            return Statement(Link.MESSAGE, "message (matched by its timestamp)")
         return CAUSAL
 
     @property

@@ -245,7 +245,8 @@ def _match_by_timestamp(trace: Trace) -> Messages | None:
         return None
     from tracekit.order.carried import find_sends
 
-    send_of, none = find_sends(trace), np.empty(0, np.int64)
+    send_of = find_sends(trace)
+    none = np.empty(0, np.int64)
     return None if send_of is None else Messages(trace, send_of, np.full(len(trace), -1), none, none, Origin.STAMPED)
 
 

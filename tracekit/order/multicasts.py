@@ -20,12 +20,15 @@ def find_copies(trace: Trace, rows: Int64, before: Int64) -> tuple[Int64, Int64]
     if peer is None:
         return rows[:0], rows[:0]
     is_alike = _are_alike(trace, rows, before) & peer.has(rows) & peer.has(before)
-    rows, before = rows[is_alike], before[is_alike]
+    rows = rows[is_alike]
+    before = before[is_alike]
     order = order_by(trace.process[rows], trace.seq[rows])
-    rows, before = rows[order], before[order]
+    rows = rows[order]
+    before = before[order]
 
     begins = before != np.append(-1, rows)[:-1]
-    firsts, multicast = before[begins], np.cumsum(begins) - 1
+    firsts = before[begins]
+    multicast = np.cumsum(begins) - 1
     addressed = combine_codes(np.append(np.arange(len(firsts)), multicast), peer.values[np.append(firsts, rows)])
     is_new = _is_first(addressed)[len(firsts) :]
     return rows[is_new], firsts[multicast[is_new]]

@@ -33,7 +33,8 @@ def sort_by_own_component(trace: Trace, leaving_gaps: bool = False) -> Int64 | N
     own = own_components(trace)
     rows = np.flatnonzero(with_vectors(trace) & (own > 0))
     rows = rows[order_by(trace.process[rows])]
-    process, own = trace.process[rows], own[rows]
+    process = trace.process[rows]
+    own = own[rows]
     if not ((np.diff(own) < 0) & (np.diff(process) == 0)).any():
         return None
     order = order_by(process, own)

@@ -321,7 +321,8 @@ def _invalid_vectors(name: str, vectors: ListColumn, components: int, log: _Skip
     long, negative = np.zeros((2, len(vectors)), np.bool_)
     if not isinstance(vectors.items, Column) or not _is_int(vectors.items):
         return long
-    offsets, values = vectors.offsets, vectors.items.values
+    offsets = vectors.offsets
+    values = vectors.items.values
     for start in range(0, len(long), SLICE):  # Small temporary arrays are much faster.
         long[start : start + SLICE] = np.diff(offsets[start : start + SLICE + 1]) > components
     log.fields(long, "a vector clock has more entries than there are processes", vectors, name)

@@ -103,10 +103,12 @@ def _record(fields: Mapping[str, Any]) -> str:
 
 
 def _channel(fields: Mapping[str, Any]) -> str:
-    sender, owner = fields.get("snapshot.channel_from"), fields.get("snapshot.process")
+    sender = fields.get("snapshot.channel_from")
+    owner = fields.get("snapshot.process")
     channel = "the incoming channels" if sender is None else f"the channel from {sender}"
     action = f"records {channel}" if owner is None else f"reports {channel} to {owner}"
-    messages, value = fields.get("snapshot.messages"), fields.get("snapshot.value")
+    messages = fields.get("snapshot.messages")
+    value = fields.get("snapshot.value")
     if messages is None:
         return action if value is None else f"{action}, value {value}"
     return f"{action}: {count(len(messages), 'message') if messages else 'empty'}"

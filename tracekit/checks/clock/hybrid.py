@@ -97,7 +97,8 @@ class HybridClocks(LogicalClocks):
         An advance counts only if no unknown send and no gap could have caused it. A kept timestamp always counts.
         """
         later = self.bound & ~self.equal & (self._compare() != HybridError.NOT_LATER)
-        kept, of = self.equal.copy(), CLASS_OF[self.trace.kind]
+        kept = self.equal.copy()
+        of = CLASS_OF[self.trace.kind]
         kept[self.copies] = False
         return np.stack([np.bincount(of[which], minlength=len(CLASSES)) for which in (kept, later)], axis=1)
 

@@ -61,7 +61,8 @@ class LamportClocks(CountingClocks):
         bad = np.flatnonzero(codes)
         errors = link_to_falls(errors_of(bad, codes[bad].astype(np.int64)), timed.before[bad], send_of[bad])
         late, process = errors.code == NOT_AFTER_SEND, self.trace.process
-        short, has_send = self.brought(bad) - self.clock[bad], send_of[bad] >= 0
+        short = self.brought(bad) - self.clock[bad]
+        has_send = send_of[bad] >= 0
         return merge_systematic(errors, (late, process[bad], short), (late & has_send, process[send_of[bad]], short))
 
     def brought(self, rows: Int64) -> Int64:

@@ -210,13 +210,15 @@ class LogicalClocks(RowView):
     @cached_property
     def _repeats(self) -> tuple[Int64, Int64]:
         """The rows of the sends that continue a multicast, and of those that may but do not record an addressee."""
-        rows, before = self.still, self.timed.before[self.still]
+        rows = self.still
+        before = self.timed.before[self.still]
         is_same = self.has_same_stamp(rows, before) & ~self.timed.restarted[rows]
         if not is_same.any():
             return rows[:0], rows[:0]
         from tracekit.order.multicasts import find_copies, find_possible_copies
 
-        rows, before = rows[is_same], before[is_same]
+        rows = rows[is_same]
+        before = before[is_same]
         return find_copies(self.trace, rows, before)[0], find_possible_copies(self.trace, rows, before)
 
     @cached_property
@@ -423,7 +425,8 @@ class CountingClocks(LogicalClocks):
 
         printed = find_printed(self.trace, self.timed, self.clock, self.zero)
         if printed.any():
-            self.timed, self.printed = self.timed.without(self.execution, printed), np.flatnonzero(printed)
+            self.timed = self.timed.without(self.execution, printed)
+            self.printed = np.flatnonzero(printed)
             self.still = self.timed.not_advancing(self.clock)
 
     def ticks(self, send_of: Int64, tick: int = UNLIMITED) -> Int64:

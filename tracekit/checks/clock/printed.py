@@ -54,8 +54,10 @@ def _has_fallen(timed: Timed, clock: Int64) -> Bool:
 def _edges(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> tuple[Bool, Bool, Bool]:
     """Which rows advance their process's clock, which come before the first that does, and which at the end."""
     ticks = timed.present & np.where(timed.before >= 0, clock > clock[timed.before], ~zero)
-    position, process = timed.program.index, trace.process
-    first, last = np.full(len(trace.processes), len(trace)), np.full(len(trace.processes), -1)
+    position = timed.program.index
+    process = trace.process
+    first = np.full(len(trace.processes), len(trace))
+    last = np.full(len(trace.processes), -1)
     np.minimum.at(first, process[ticks], position[ticks])
     np.maximum.at(last, process[ticks], position[ticks])
     last[last >= MIN_RUNNING] -= MAX_RACING + 1

@@ -44,7 +44,8 @@ def fresh_starts(clocks: CountingClocks) -> Int64:
 
     That is to less than half, since the run's first events may be missing, or to any value if it merges a message's.
     """
-    rows, timed = clocks.still, clocks.timed
+    rows = clocks.still
+    timed = clocks.timed
     rows = rows[(clocks.clock[rows] < clocks.clock[timed.before[rows]]) & ~timed.restarted[rows]]
     merges = (clocks.trace.kind[rows] == Kind.RECEIVE) & (clocks.name == "lamport")
     is_low = clocks.clock[rows] <= np.maximum(FIRST_STAMP, clocks.clock[timed.before[rows]] // 2)
@@ -68,7 +69,8 @@ def may_begin_runs(clocks: CountingClocks, starts: Int64, is_last_part: bool) ->
 
 def _rows_by_run(clocks: CountingClocks) -> list[Int64]:
     """The rows of each run, or an empty list unless there are several."""
-    trace, starts = clocks.trace, fresh_starts(clocks)
+    trace = clocks.trace
+    starts = fresh_starts(clocks)
     if not len(starts) or trace.is_kind(Kind.CRASH, Kind.RESTART).any():
         return []
     processes = trace.process[clocks.timed.first]
@@ -110,6 +112,7 @@ def _overlap_in_time(trace: Trace, runs: list[Int64]) -> bool:
 def _crosses_runs(clocks: CountingClocks, run: Int64) -> Bool:
     """Which receives have a message id that was sent only in other runs."""
     messages = clocks.messages
-    sends, receives = messages.sends, messages.receives
+    sends = messages.sends
+    receives = messages.receives
     in_run = messages.identity * (run.max() + 1) + run
     return isin(messages.identity[receives], messages.identity[sends]) & ~isin(in_run[receives], in_run[sends])

@@ -60,7 +60,8 @@ class Timed:
 
     def without(self, execution: Execution, lines: Bool) -> Timed:
         """The same timestamps without some lines that are not events, and so leave no gap. O(n)."""
-        timed, rows = Timed.of(execution, self.present & ~lines), self.program.rows
+        timed = Timed.of(execution, self.present & ~lines)
+        rows = self.program.rows
         so_far = np.empty(len(rows), np.int64)
         so_far[rows] = np.cumsum(lines[rows])
         first = rows[self.program.starts[execution.trace.process]]

@@ -82,7 +82,8 @@ def find_shortfalls(clocks: LogicalClocks, stamp: Int64, known: Known, code: int
 
 def can_count(clocks: LogicalClocks) -> bool:
     """Whether no message is matched, all have timestamps that are right so far, and the log shows no gap."""
-    trace, messages = clocks.trace, clocks.messages
+    trace = clocks.trace
+    messages = clocks.messages
     if messages.identified or (messages.send_of >= 0).any() or len(clocks.errors):
         return False
     is_stamped = clocks.timed.present[trace.is_kind(Kind.SEND, Kind.RECEIVE)]

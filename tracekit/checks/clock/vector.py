@@ -154,8 +154,10 @@ class VectorClocks(CountingClocks):
         rows = self.carrying[self._has_only_carried(self.carrying) & (codes[self.carrying] == 0)]
         if not len(rows):
             return
-        before, width = self.timed.before[rows], self.trace.components
-        here, carried = as_matrix(self.column, rows, width), self._carried(rows)
+        before = self.timed.before[rows]
+        width = self.trace.components
+        here = as_matrix(self.column, rows, width)
+        carried = self._carried(rows)
         earlier = as_matrix(self.column, np.maximum(before, 0), width) * (before >= 0)[:, None]
         is_own = np.arange(width) == self.trace.process[rows, None]
         follows_directly = (self.timed.missed[rows] == 0)[:, None]
@@ -257,8 +259,10 @@ class VectorClocks(CountingClocks):
     def _off(self, rows: Int64, component: Int64) -> tuple[Bool, Bool, Int64]:
         """Whether each component is certainly too low, whether it is certainly too high, and its right value."""
         before, missed, kind = self.timed.before[rows], self.timed.missed[rows], self.trace.kind[rows]
-        here, earlier = self.entries(rows, component), self.entries(before, component)
-        brought, own = self.brought(rows, component), self.trace.process[rows] == component
+        here = self.entries(rows, component)
+        earlier = self.entries(before, component)
+        brought = self.brought(rows, component)
+        own = self.trace.process[rows] == component
         stands = own & (here == earlier) & self.must_tick(rows) & (before >= 0)
         sure = own | ~(self._may_know_anything(rows) | (missed > 0))
         right = np.maximum(earlier, brought) + own * self.convention.may[kind]

@@ -89,7 +89,8 @@ def _with_failed_bars(
         return picture
     bars = list(picture["operations"])
     for operation in failed:
-        start, end = int(history.operations.start[operation]), int(history.operations.end[operation])
+        start = int(history.operations.start[operation])
+        end = int(history.operations.end[operation])
         bar = {
             "client": history.client(operation),
             "text": history.brief(operation),
@@ -104,7 +105,8 @@ def _with_failed_bars(
 
 def _operation_at(history: History, event: str) -> int:
     """The operation that an event belongs to; -1 if none."""
-    operations, row = history.operations, history.execution.trace.find(event)
+    operations = history.operations
+    row = history.execution.trace.find(event)
     matches = (operations.completion == row) | (operations.invoke == row)
     return int(matches.argmax()) if matches.any() else -1
 
@@ -126,8 +128,11 @@ class _Response:
     """
 
     def __init__(self, history: History, culprit: int) -> None:
-        self.history, self.culprit, self.call = history, culprit, history.call(culprit)
-        operations, actions = history.operations, history.actions
+        self.history = history
+        self.culprit = culprit
+        self.call = history.call(culprit)
+        operations = history.operations
+        actions = history.actions
         self.given, self.returned, self.values = coded(operations)
         if actions.given is not None:  # These codes also cover the new value of a compare-and-set.
             self.given = actions.given
@@ -143,7 +148,8 @@ class _Response:
         self.finished_before: Bool = others & earlier & (operations.outcome == Outcome.OK) & ~operations.doubtful
 
     def _are(self, *calls: str) -> Bool:
-        f, model = self.history.operations.f, self.history.model
+        f = self.history.operations.f
+        model = self.history.model
         if f is None or f.texts is None:
             return np.zeros(len(self.given), np.bool_)
         codes = [code for code, name in enumerate(f.texts.to_pylist()) if model.canonical(name) in calls]
@@ -217,7 +223,8 @@ class _Response:
 
     def _failed_piece(self) -> _Evidence | None:
         """The failed appends whose strings a read has, and which no other update stores."""
-        appends, text = self._are("append") & self.begun, self._result
+        appends = self._are("append") & self.begun
+        text = self._result
         if self.call != "read" or not isinstance(text, str) or not (appends & self.failed).any():
             return None
         others = "\n".join(value for _, value in self._stored(self._are("append", "write") & self.begun & ~self.failed))
@@ -299,7 +306,8 @@ class _Response:
         return _Evidence(tuple(one for one, _ in lost[:MAX_ADDED]), sentence, replaces=True)
 
     def _lost_members(self, inserts: Bool) -> list[tuple[int, str]]:
-        left, lost = Counter(self._members), []
+        left = Counter(self._members)
+        lost = []
         for operation, value in self._stored(inserts):
             left[value] -= 1
             if left[value] < 0:
@@ -308,7 +316,8 @@ class _Response:
 
     def _lost_pieces(self, appends: Bool) -> list[tuple[int, str]]:
         """The appends that are not part of the string, although nothing can have overwritten them."""
-        operations, skew = self.history.operations, self.history.skew
+        operations = self.history.operations
+        skew = self.history.skew
         overwrites = self._are("write", "cas", "setnx", "delete") & self.begun & ~self.failed
         if overwrites.any():
             if skew is None:
@@ -322,7 +331,8 @@ class _Response:
 
     def _last_changes_of_members(self) -> _Evidence:
         """For the members about which the response is wrong, the last add or remove before the call."""
-        is_add, members = self._are("add"), set(self._members)
+        is_add = self._are("add")
+        members = set(self._members)
         last = {value: one for one, value in self._stored(self._are("add", "remove") & self.finished_before)}
         if self.call != "read":
             asked = self.history.given(self.culprit)
@@ -334,7 +344,9 @@ class _Response:
 
     def _unbalanced_member(self) -> _Evidence | None:
         """The inserts of a value that a response of nil overlooks, or of one that was taken more often than put in."""
-        operations, inserts, removals = self.history.operations, self._are(*INSERTS), self._are(*REMOVALS)
+        operations = self.history.operations
+        inserts = self._are(*INSERTS)
+        removals = self._are(*REMOVALS)
         code = int(self.returned[self.culprit])
         if code == ABSENT:
             took_one = (self.returned != ABSENT) | (operations.outcome != Outcome.OK)
@@ -384,7 +396,8 @@ class _Response:
 
     def _last_writes_of_fields(self) -> _Evidence:
         """For the registers whose value is not the last one acknowledged, that write and the one that was read."""
-        writes, read = self._fields_written(self.finished_before), dict(self._fields)
+        writes = self._fields_written(self.finished_before)
+        read = dict(self._fields)
         last = {name: (one, value) for one, (name, value) in writes}
         stale = [name for name, (_, value) in last.items() if read.get(name, value) != value][:1]
         sources = [one for one, (name, value) in writes if name in stale and read[name] == value][-1:]

@@ -56,13 +56,16 @@ def guess_one_group(trace: Trace) -> tuple[Guess, ...]:
 
 def _find_periods(trace: Trace) -> list[_Following]:
     """One period for each process and each other process that it names, the earliest first."""
-    follows, clock = trace.get(FOLLOWS), trace.get("time_ns")
+    follows = trace.get(FOLLOWS)
+    clock = trace.get("time_ns")
     if follows is None or follows.texts is None:
         return []
-    at, holders = np.flatnonzero(follows.present), follows.texts.to_pylist()
+    at = np.flatnonzero(follows.present)
+    holders = follows.texts.to_pylist()
     time = clock.values[at] if clock is not None and clock.has(at).all() else np.zeros(len(at), np.int64)
     pairs, pair = factorize(trace.process[at].astype(np.int64) * len(holders) + follows.values[at])
-    since, until = np.full(len(pairs), time.max(initial=0)), np.zeros(len(pairs), np.int64)
+    since = np.full(len(pairs), time.max(initial=0))
+    until = np.zeros(len(pairs), np.int64)
     np.minimum.at(since, pair, time)
     np.maximum.at(until, pair, time)
     periods = (

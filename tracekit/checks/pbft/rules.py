@@ -142,7 +142,8 @@ def _request_would_show(p: Pbft, executed: Messages, client: Int64) -> Bool:
     known: Bool = (client >= 0) & p.records_in_run(lambda run: run.named("pbft.request") & run.kind(Kind.SEND))[client]
     known &= executed.among(proposers, "digest")
     # If the client's log may be cut, the primary's log must include the proposal.
-    proposed, whole = p.messages("pbft.pre_prepare"), p.among(p.gaps.declared_whole) & p.assumed_whole.processes
+    proposed = p.messages("pbft.pre_prepare")
+    whole = p.among(p.gaps.declared_whole) & p.assumed_whole.processes
     known &= whole[client] | executed.among(proposed[proposed.process == proposed.signer], "digest")
     return known & ~executed.among(proposers[~p.records_receipts_of("pbft.request")[proposers.signer]], "digest")
 

@@ -72,7 +72,8 @@ def _by_ids(trace: Trace, lives: Cluster) -> Iterator[Sign]:
         by_id.setdefault(life.cluster, []).append(life)
     if len(by_id.keys() - {""}) < 2:
         return
-    evidence, clusters = "the events have different cluster ids or are from different tests", list(by_id.values())
+    evidence = "the events have different cluster ids or are from different tests"
+    clusters = list(by_id.values())
     if "" in by_id:
         yield Sign(clusters, evidence, f"{by_id[''][0].server} records none")
     elif _exchange_messages(trace, clusters):
@@ -126,7 +127,8 @@ def _by_configurations(trace: Trace, lives: Cluster) -> Iterator[Sign]:
         yield Sign(clusters, "the configurations have no server in common", _doubt_configurations(trace, clusters))
     elif clock_of(trace).endswith("_ns"):
         for number in range(1, len(clusters)):
-            old, new = _join(clusters[:number]), _join(clusters[number:])
+            old = _join(clusters[:number])
+            new = _join(clusters[number:])
             if all(life.is_bootstrapped for life in clusters[number]) and _pause(old, new) >= LONG_PAUSE_NS:
                 evidence = f"{new[0].server} starts empty, long after the last event of {old[0].server}"
                 yield Sign((old, new), evidence, "their configurations are not recorded")
@@ -259,8 +261,10 @@ def _exchange_messages(trace: Trace, clusters: Sequence[Cluster]) -> bool:
     if ids is None:
         return False
     is_message = trace.named(*MESSAGES) & ids.present
-    sends, receives = is_message & trace.is_kind(Kind.SEND), is_message & trace.is_kind(Kind.RECEIVE)
-    sent, from_outside = [], []
+    sends = is_message & trace.is_kind(Kind.SEND)
+    receives = is_message & trace.is_kind(Kind.RECEIVE)
+    sent = []
+    from_outside = []
     for cluster in clusters:
         rows = np.concatenate([life.rows for life in cluster])
         sent.append(ids.values[rows[sends[rows]]])

@@ -83,7 +83,8 @@ def _find_all_clusters(trace: Trace, *, trust_weak: bool) -> list[Group]:
         return groups
     # The columns are read once, since reading a packed one takes as long for a few rows as for all.
     selected = trace.select(np.concatenate([groups[number].rows for number in np.flatnonzero(hinted)]))
-    clusters, begin = [], 0
+    clusters = []
+    begin = 0
     for group, is_hinted in zip(groups, hinted.tolist(), strict=True):
         if is_hinted:
             clusters += _split_group(selected.select(slice(begin, begin + len(group.rows))), group, trust_weak)
@@ -113,9 +114,11 @@ def _number_rows(trace: Trace, clusters: Sequence[Cluster]) -> Int64:
     A client's or an observer's row goes to the cluster that began last before it. If it names a leader, it goes to the
     last of those that have this server.
     """
-    time, leaders = times_of(trace), trace.get("raft.leader")
+    time = times_of(trace)
+    leaders = trace.get("raft.leader")
     births = [min(life.born for life in cluster) for cluster in clusters]
-    by_time, by_leader = np.zeros(len(trace), np.int64), np.full(len(trace), -1)
+    by_time = np.zeros(len(trace), np.int64)
+    by_leader = np.full(len(trace), -1)
     for number in np.argsort(births, kind="stable").tolist():
         has_begun = time >= births[number]
         by_time[has_begun] = number
@@ -155,7 +158,8 @@ def set_wipes_apart(trace: Trace, clusters: list[Group]) -> list[Group]:
     """
     if BOOTSTRAP not in trace.names:
         return clusters
-    is_wipe, term = trace.named(BOOTSTRAP), terms_of(trace)
+    is_wipe = trace.named(BOOTSTRAP)
+    term = terms_of(trace)
     groups = [
         replace(cluster, is_wiped=number > 0, rows=rows)
         for cluster in clusters or [Group("", False, np.arange(len(trace)))]
@@ -169,7 +173,9 @@ def _rows_by_generation(trace: Trace, rows: Int64, is_wipe: Bool, term: Int64) -
     if not is_wipe[rows].any():
         return [rows]
     rows = rows[order_by(trace.process[rows], trace.seq[rows])]
-    is_wipe, process, term = is_wipe[rows], trace.process[rows], term[rows]
+    is_wipe = is_wipe[rows]
+    process = trace.process[rows]
+    term = term[rows]
     generation = np.zeros(len(rows), np.int64)
     spans = [(at, *np.searchsorted(process, [process[at], process[at] + 1])) for at in np.flatnonzero(is_wipe).tolist()]
     spans = [(at, begin, end) for at, begin, end in spans if term[begin:at].max(initial=0) > 0]

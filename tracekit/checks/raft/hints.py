@@ -49,10 +49,12 @@ def may_have_clusters(trace: Trace, groups: Sequence[Int64], *, weakly: bool) ->
 
 def _lack_common_member(trace: Trace, group: Int64) -> list[int]:
     """The groups in which no server is listed by all that record a configuration."""
-    width, owner = len(trace.processes), trace.process.astype(np.int64)
+    width = len(trace.processes)
+    owner = trace.process.astype(np.int64)
     if (column := trace.get(MEMBERS)) is not None:  # One observer may report on several clusters.
         distinct, codes = factorize(column.values)
-        width, owner = width * len(distinct), owner * len(distinct) + codes
+        width = width * len(distinct)
+        owner = owner * len(distinct) + codes
     lists = defaultdict(list)
     for code, members in strings_by_owner(trace, group * width + owner, CONFIGURATIONS).items():
         lists[code // width].append(members)
@@ -61,7 +63,8 @@ def _lack_common_member(trace: Trace, group: Int64) -> list[int]:
 
 def _fresh_starts(trace: Trace, group: Int64, *, weakly: bool) -> Bool:
     """The rows at which a server starts empty after it has been in a term, or `weakly` long after others have."""
-    term, is_bootstrap = terms_of(trace), trace.named(BOOTSTRAP)
+    term = terms_of(trace)
+    is_bootstrap = trace.named(BOOTSTRAP)
     server = factorize(group * len(trace.processes) + trace.process)[1]
     had_state: Bool = trace.seq > _earliest(server, trace.seq, term > 0)
     if not weakly:

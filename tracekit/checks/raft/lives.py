@@ -141,12 +141,14 @@ def _distinct_cells(trace: Trace, owner: Int64, field: str) -> Iterator[tuple[in
 
 def lives_of(trace: Trace) -> list[Life]:
     """The lives of the servers of one group, each server's in order. O(n log n)."""
-    term, time = terms_of(trace), times_of(trace)
+    term = terms_of(trace)
+    time = times_of(trace)
     is_bootstrap = trace.named(BOOTSTRAP)
     acts = having(trace, OF_SERVERS) | trace.named(BOOTSTRAP, *ROLE_EVENTS, *MESSAGES)
     if has_several(trace, CLUSTER):  # An observer's id then says whom it observes.
         acts |= having(trace, (CLUSTER,))
-    is_server, has_members = isin(trace.process, trace.process[acts]), having(trace, CONFIGURATIONS)
+    is_server = isin(trace.process, trace.process[acts])
+    has_members = having(trace, CONFIGURATIONS)
     spans = [*_cut_servers(trace, is_server, term, is_bootstrap), *_cut_observers(trace, has_members & ~is_server)]
     owner = np.full(len(trace), -1)
     for number, rows in enumerate(spans):
@@ -222,7 +224,8 @@ def _names_other(trace: Trace, field: str) -> Bool:
 
 def _cut_servers(trace: Trace, is_server: Bool, term: Int64, is_bootstrap: Bool) -> Iterator[Int64]:
     """Yields the rows of each life."""
-    ids, is_stop = trace.get(CLUSTER), stops_of(trace)
+    ids = trace.get(CLUSTER)
+    is_stop = stops_of(trace)
     cluster = np.full(len(trace), -1) if ids is None else np.where(ids.present, factorize(ids.values)[1], -1)
     for own in _split_rows(trace, is_server):
         starts = is_bootstrap[own]
@@ -256,7 +259,8 @@ def _changes(values: Int64) -> Bool:
 
 def _find_cuts(term: Int64, starts: Bool, cluster: Int64) -> list[int]:
     """The bounds of one server's lives. It may name its cluster before or after it says that it starts empty."""
-    cuts, renames = [0], _changes(cluster)
+    cuts = [0]
+    renames = _changes(cluster)
     terms_before = np.append(0, np.cumsum(term > 0))
     ids_before = np.append(0, np.cumsum(cluster >= 0))
     for at in np.flatnonzero(starts | renames).tolist():

@@ -94,7 +94,8 @@ def _has_later_timestamp(raft: ServerStates, later: Int64, earlier: Int64) -> Bo
     time = raft.trace.get("time_ns")
     if time is None or time.texts is not None:
         return np.zeros(len(later), np.bool_)
-    first, second = raft.rows[earlier], raft.rows[later]
+    first = raft.rows[earlier]
+    second = raft.rows[later]
     is_later: Bool = time.has(first) & time.has(second) & (time.values[second] > time.values[first])
     is_later &= raft.process[later] != raft.process[earlier]
     return is_later

@@ -125,7 +125,8 @@ def may_have_voted(raft: ServerStates, won: Leaders) -> Bool:
 
 def _log_reaches_election(raft: ServerStates, won: Leaders) -> Bool:
     """Shape (elections, names): who cannot have voted for the winner after the last line of its log."""
-    policy, everyone = raft.assumed_whole, np.arange(len(raft.names))
+    policy = raft.assumed_whole
+    everyone = np.arange(len(raft.names))
     return policy.reaches(everyone, won.at[:, None]) | ends_unable_to_vote(raft, won)
 
 

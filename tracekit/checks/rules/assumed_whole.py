@@ -69,7 +69,9 @@ class AssumedWhole:
     """
 
     def __init__(self, timeline: Events) -> None:
-        self.timeline, self.execution, self.gaps = timeline, timeline.execution, timeline.execution.derive(Gaps)
+        self.timeline = timeline
+        self.execution = timeline.execution
+        self.gaps = timeline.execution.derive(Gaps)
         self.sections = self.execution.derive(sections_of)
 
     @cached_property
@@ -99,11 +101,13 @@ class AssumedWhole:
     def goes_past(self, process: Int64, at: Int64) -> Bool:
         """Whether each process's last line is known not to precede an event, by messages or by one clock."""
         process, at = np.broadcast_arrays(process, at)
-        timeline, last = self.timeline, self.last[process]
+        timeline = self.timeline
+        last = self.last[process]
         goes_past: Bool = timeline.process[at] == process
         elsewhere = ~goes_past & (last >= 0)
         if elsewhere.any():
-            event, last_line = at[elsewhere], last[elsewhere]
+            event = at[elsewhere]
+            last_line = last[elsewhere]
             is_later = self.execution.happens_before.precedes(timeline.rows[event], timeline.rows[last_line])
             if len(timeline.time_rank):
                 is_later |= timeline.time_rank[event] < timeline.time_rank[last_line]
@@ -132,7 +136,8 @@ class AssumedWhole:
 
         That takes a log that may end early and has no room for the send anywhere else.
         """
-        timeline, trace = self.timeline, self.execution.trace
+        timeline = self.timeline
+        trace = self.execution.trace
         after_end = np.zeros(len(timeline.rows), np.bool_)
         if trace.outline or not self.may_end_early.any():  # In a part of a run, the send may be in an earlier part.
             return after_end
@@ -146,7 +151,8 @@ class AssumedWhole:
     @cached_property
     def _is_numbered_from_start(self) -> Bool:
         """Processes whose `seq` is recorded and leaves nothing out."""
-        timeline, trace = self.timeline, self.execution.trace
+        timeline = self.timeline
+        trace = self.execution.trace
         last_row = timeline.rows[self.last]
         counts_all: Bool = trace.seq[last_row] == self.execution.program_order.index[last_row]
         return counts_all & (self.last >= 0) & trace.numbered
@@ -167,7 +173,8 @@ class AssumedWhole:
         """Processes that lack a send before their last line but record others of that name, so they may lack more."""
         timeline = self.timeline
         name = timeline.texts("name")
-        lost, sent = self._orphans & ~self.sent_after_end, timeline.kind(Kind.SEND)
+        lost = self._orphans & ~self.sent_after_end
+        sent = timeline.kind(Kind.SEND)
         sender = timeline.peer[lost]
         records_others = isin(pair_codes(sender, name[lost]), pair_codes(timeline.process[sent], name[sent]))
         return isin(np.arange(len(timeline.names)), sender[records_others])
@@ -192,11 +199,16 @@ class AssumedWhole:
         It lies beyond the end of the timeline if the process records some receipts, if no such message was sent to it,
         or if it never sends the `response` that a receipt would cause.
         """
-        timeline, processes = self.timeline, np.arange(len(self.timeline.names))
-        process, peer = timeline.process, timeline.peer
-        sends, receives = timeline.kind(Kind.SEND), timeline.kind(Kind.RECEIVE)
-        named, positions = timeline.named(message), np.full(len(processes), len(timeline.rows) + 1)
-        sent, received = named & sends, named & receives
+        timeline = self.timeline
+        processes = np.arange(len(self.timeline.names))
+        process = timeline.process
+        peer = timeline.peer
+        sends = timeline.kind(Kind.SEND)
+        receives = timeline.kind(Kind.RECEIVE)
+        named = timeline.named(message)
+        positions = np.full(len(processes), len(timeline.rows) + 1)
+        sent = named & sends
+        received = named & receives
         if not self.sections.any(sent | received):
             return positions
         unrecorded = ~isin(processes, process[received])
@@ -204,8 +216,10 @@ class AssumedWhole:
         if self.sections.any(responses) and not self.sections.any(responses & receives & (peer < 0)):
             unrecorded &= isin(processes, np.append(process[responses & sends], peer[responses & receives]))
         # A send that is not recorded, or that names no receiver, may have gone to anyone at any time.
-        senders, receivers = unique(process[sent]), unique(peer[sent])
-        send_at, receive_at = np.flatnonzero(sent), np.flatnonzero(received)
+        senders = unique(process[sent])
+        receivers = unique(peer[sent])
+        send_at = np.flatnonzero(sent)
+        receive_at = np.flatnonzero(received)
         unclear_sends = send_at[(peer[send_at] < 0) | ~self.processes[process[send_at]]]
         unclear_receives = receive_at[~isin(peer[receive_at], senders)]
         open_ends = self.last[self.may_end_early & (self.last >= 0)]  # Such a send may follow any of these.

@@ -50,10 +50,12 @@ def find_awaited(order: HappensBefore, deliveries: Deliveries, due: Deliveries) 
     That is a message for the same receiver, which was sent causally earlier but has a later position.
     """
     awaited = np.full(len(deliveries), -1)
-    process, index = order.trace.process, order.program.index
+    process = order.trace.process
+    index = order.program.index
     due_by_receiver = dict(_groups(due.receiver, order_by(due.receiver, process[due.send], index[due.send])))
     for receiver, own in _groups(deliveries.receiver, order_by(deliveries.receiver)):
-        expected, sends = due_by_receiver.get(receiver, own[:0]), deliveries.send[own]
+        expected = due_by_receiver.get(receiver, own[:0])
+        sends = deliveries.send[own]
         known = order.frontiers(sends)
         known[np.arange(len(own)), process[sends]] -= 1  # A message does not wait for itself.
         for sender, messages in _groups(process[due.send[expected]].astype(np.int64), np.arange(len(expected))):

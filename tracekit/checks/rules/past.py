@@ -110,7 +110,8 @@ class Past:
 
         A message that was sent after the last line of a log matters only to the events that follow its receipt.
         """
-        timeline, receives = self.timeline, self._from_cut_ends
+        timeline = self.timeline
+        receives = self._from_cut_ends
         if self.whole or not len(receives):
             return np.full(len(at), self.whole)
         firsts = receives[np.unique(timeline.process[receives], return_index=True)[1]]

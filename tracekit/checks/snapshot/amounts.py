@@ -51,7 +51,8 @@ class Amounts:
         s = self.s
         alike = s.reports[s.present("snapshot.value")[s.reports.at]].per("snapshot", "sender")
         reports = alike.where(np.diff(alike.bounds) == 1).facts
-        states, source = s.notes["sender_recorded"], np.arange(len(s.rows))
+        states = s.notes["sender_recorded"]
+        source = np.arange(len(s.rows))
         state, report = states.join(reports, "snapshot", "sender")
         source[states.at[state]] = reports.at[report]
         return source

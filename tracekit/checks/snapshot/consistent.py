@@ -74,7 +74,8 @@ def _recorded_once(r: Recorded) -> Finding:
     value, stated = r.execution.derive(Amounts).recorded
     states = r.states[isin(r.states.snapshot, r.ambiguous)]
     repeats = np.flatnonzero(states.nth > 0)
-    earlier, later = states.at[repeats - 1], states.at[repeats]
+    earlier = states.at[repeats - 1]
+    later = states.at[repeats]
     differs = stated[earlier] & stated[later] & (value[earlier] != value[later])
     # Ids that start over are those of another run.
     fresh_starts = np.cumsum(s.named(RECORD, INIT) | s.kind(Kind.RESTART))

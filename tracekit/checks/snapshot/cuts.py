@@ -40,7 +40,8 @@ def judge_cuts(r: Recorded) -> Finding | None:
 
     Ids are best, because clocks may count markers. But the states must then be logged at the moment of recording.
     """
-    s, messages = r.s, r.s.computation
+    s = r.s
+    messages = r.s.computation
     placed = s.notes["sender_recorded"].at
     matched = ~messages.stray & (messages.received < UNRECORDED)
     has_ids = bool(matched.any()) and len(placed) > 0
@@ -93,7 +94,8 @@ def _by_ids(r: Recorded) -> Finding:
     placed = np.where(s.is_reported(r.state_at.ravel()).reshape(r.state_at.shape), UNRECORDED, r.state_at)
     c = replace(c, sender_recorded=placed[number, c.sender], receiver_recorded=placed[number, c.receiver])
     has_both = np.maximum(c.sender_recorded, c.receiver_recorded) < UNRECORDED
-    c, number = c[has_both], number[has_both]
+    c = c[has_both]
+    number = number[has_both]
 
     channel, message = s.traffic.early(c, *s.cut(c))
     # A state under a reused id may be a later report of the first one.
@@ -106,11 +108,13 @@ def _by_ids(r: Recorded) -> Finding:
 
 def _why_unplaced(r: Recorded) -> list[Statement]:
     """Why it is not known on which side of the cut some messages were received."""
-    s, messages = r.s, r.s.computation
+    s = r.s
+    messages = r.s.computation
     reasons = []
     reported = r.states[s.is_reported(r.states.at)]
     if len(reported):
-        name, snapshot = s.names[reported.sender[0]], s.value("snapshot.id", reported.at[0])
+        name = s.names[reported.sender[0]]
+        snapshot = s.value("snapshot.id", reported.at[0])
         sentence = f"{name} does not log when it recorded its state for snapshot {snapshot} (snapshot.record)"
         reasons.append(Statement(Why.EVENTS_MISSING, sentence))
     receives = messages.receiver[messages.received < UNRECORDED]
@@ -128,11 +132,15 @@ def _by_vectors(r: Recorded) -> Finding:
     s = r.s
     has_vector = _has_vector(s, r.state_at)
     number, knower, known = np.nonzero(has_vector[:, :, None] & has_vector[:, None, :])
-    knower_at, known_at = r.state_at[number, knower], r.state_at[number, known]
-    seen, own = _component(s, knower_at, known), _component(s, known_at, known)
+    knower_at = r.state_at[number, knower]
+    known_at = r.state_at[number, known]
+    seen = _component(s, knower_at, known)
+    own = _component(s, known_at, known)
     ahead = np.flatnonzero(seen > own)
     cases = Notes(knower_at, r.id[number], known, knower)[ahead]
-    known_at, seen, own = known_at[ahead], seen[ahead], own[ahead]
+    known_at = known_at[ahead]
+    seen = seen[ahead]
+    own = own[ahead]
 
     may_count_markers = _may_count_markers(s, len(unique(cases.at)), int(has_vector.sum()))
     receipt = _last_receipt(s, cases.at)
@@ -178,7 +186,8 @@ def _component(s: Snapshots, at: Int64, process: Int64) -> Int64:
     """One component of the vector clock at each position. A vector may omit its trailing zeros."""
     clocks = s.trace.lists("vclock")
     assert clocks is not None and isinstance(clocks.items, Column)
-    rows, component = s.rows[at], np.zeros(len(at), np.int64)
+    rows = s.rows[at]
+    component = np.zeros(len(at), np.int64)
     index = clocks.offsets[rows] + process
     is_listed = index < clocks.offsets[rows + 1]
     component[is_listed] = clocks.items.values[index[is_listed]]

@@ -53,14 +53,16 @@ class Recorded:
         by_id = parts.per("snapshot")
         self.ambiguous = by_id.where(by_id.differ("times")).facts.first("snapshot").snapshot
         snapshots = self._in_order(parts[~isin(parts.snapshot, self.ambiguous)])
-        self.id, self.is_reused = snapshots.snapshot, snapshots.times > 1
+        self.id = snapshots.snapshot
+        self.is_reused = snapshots.times > 1
 
         self.state_at = np.full((len(snapshots), len(s.names)), UNRECORDED)
         state, number = self.states.join(snapshots, "snapshot", "nth")
         self.state_at[number, self.states.sender[state]] = self.states.at[state]
 
         channels = self._known_channels()
-        self.sender, self.receiver = channels.sender, channels.receiver
+        self.sender = channels.sender
+        self.receiver = channels.receiver
         self.channel_at = np.full((len(snapshots), len(channels)), UNRECORDED)
         state, number = self.channel_states.join(snapshots, "snapshot", "nth")
         logged = self.channel_states[state]
@@ -98,7 +100,8 @@ class Recorded:
     @cached_property
     def members(self) -> Bool:
         """Shape (names,): the processes whose states a snapshot needs. A mere collector is not one."""
-        s, channels = self.s, self.channel_states
+        s = self.s
+        channels = self.channel_states
         named = [self.states.sender, channels.sender, channels.receiver, *s.declared, s.process[s.named(INIT)]]
         named += [s.notes[sort].receiver for sort in ("marker_sent", "marker_received")]
         return isin(np.arange(len(s.names)), np.concatenate(named))

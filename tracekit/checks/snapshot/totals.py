@@ -36,7 +36,8 @@ class Sums:
     """
 
     def __init__(self, r: Recorded) -> None:
-        self.r, self.s = r, r.s
+        self.r = r
+        self.s = r.s
         self.amounts = r.execution.derive(Amounts)
         self.value, self.stated = self.amounts.recorded
         at = np.hstack([r.state_at, r.channel_at])
@@ -68,7 +69,8 @@ class Sums:
     @cached_property
     def unknown_channels(self) -> Int64:
         """The members that may have an outgoing channel of which the log shows nothing."""
-        r, s = self.r, self.s
+        r = self.r
+        s = self.s
         if r.is_pooled:
             return np.empty(0, np.int64)
         outgoing = np.bincount(r.sender[r.sender != r.receiver], minlength=len(s.names))
@@ -80,7 +82,8 @@ class Sums:
     @cached_property
     def why_open(self) -> str:
         """Why the total of the members may change, or may be only a part of the total; empty if it cannot."""
-        r, s = self.r, self.s
+        r = self.r
+        s = self.s
         if too_few := s.gaps.too_few_nodes:
             return str(too_few)
         transfers = s.kind(Kind.SEND, Kind.RECEIVE) & ~s.own
@@ -102,7 +105,8 @@ def judge_totals(r: Recorded, has_cuts: bool) -> Finding | None:
     has_cuts: whether the cuts are judged, so that a log without channel states need not account for the total.
     """
     sums = Sums(r)
-    s, totals = r.s, sums.amounts.totals
+    s = r.s
+    totals = sums.amounts.totals
     if not sums.stated[r.states.at].any():
         return None
     if reasons := tuple(sums.amounts.why_no_total()):
@@ -150,7 +154,8 @@ def _most_typical(sums: Sums) -> int:
 
 
 def _describe(sums: Sums, number: int, total: int, model: int | None) -> Violation:
-    r, held = sums.r, int(sums.held[number])
+    r = sums.r
+    held = int(sums.held[number])
     sentence = wrong_total(held, total)
     if model is not None:
         sentence = (
@@ -171,7 +176,8 @@ def _describe(sums: Sums, number: int, total: int, model: int | None) -> Violati
 
 def _why_open(sums: Sums, number: int, total: int, model: int | None) -> Statement:
     """Why the sum of a snapshot is neither right nor wrong."""
-    r, held = sums.r, sums.held[number]
+    r = sums.r
+    held = sums.held[number]
     finding = f"snapshot {r.name(number)} adds up to {held:,}"
     if held != total:
         finding += f" instead of {total:,}" if model is None else f" and snapshot {r.name(model)} to {total:,}"
@@ -181,7 +187,8 @@ def _why_open(sums: Sums, number: int, total: int, model: int | None) -> Stateme
 
 
 def _what_is_missing(sums: Sums, number: int, subject: str) -> str:
-    r, names = sums.r, sums.s.names
+    r = sums.r
+    names = sums.s.names
     if not sums.s.logs_channels:
         return sums.why_open or "the states of the channels are not logged (snapshot.channel_state)"
     if not sums.lists_channels[number]:

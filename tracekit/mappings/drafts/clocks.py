@@ -186,7 +186,8 @@ class Clocks:
 
     def name_lines(self) -> list[str]:
         """Writes a line that names a table's start-up and shutdown lines, so that the checks can tell them apart."""
-        log, acts = self.log, self.parties.acts
+        log = self.log
+        acts = self.parties.acts
         steps = [step for own in self.own.values() for step in self._steps(own)]
         for path in (path for path in log.paths if steps and path != MEANING and log.words(path)):
             cells = log.cells(path)

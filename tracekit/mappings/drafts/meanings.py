@@ -143,7 +143,11 @@ def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tab
     """Writes tables for rows that are events, with a protocol's fields, messages and clocks."""
     if not (fields := find(log)):
         return None
-    kind, clocks, idle, run, claims = None, [], [], [], [*fields.claims]
+    kind = None
+    clocks = []
+    idle = []
+    run = []
+    claims = [*fields.claims]
     if fields.clients:
         mapped = [*log.process(fields.rows, "client", "process", threads=True), 'kind = { constant = "internal" }']
     else:

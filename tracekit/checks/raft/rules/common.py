@@ -45,11 +45,10 @@ def raft_rule(name: str, unit: str, *needs: str, **more: Any) -> Callable[[Calla
         return has_events(execution) and not never_recorded
 
     register = rule(Raft, name, unit, *needs, applies=applies, **more)
+    spans_wipes = name in ACROSS_WIPES
     if ROLE in more.get("reads", ()):
-        return lambda judge: register(
-            in_each_group(_require_terms(judge), needs_logs, spans_wipes=name in ACROSS_WIPES)
-        )
-    return lambda judge: register(in_each_group(judge, needs_logs, spans_wipes=name in ACROSS_WIPES))
+        return lambda judge: register(in_each_group(_require_terms(judge), needs_logs, spans_wipes=spans_wipes))
+    return lambda judge: register(in_each_group(judge, needs_logs, spans_wipes=spans_wipes))
 
 
 def _require_terms(judge: Callable[[Raft], Finding]) -> Callable[[Raft], Finding]:
