@@ -72,13 +72,16 @@ class Broadcasts(Timeline):
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What each process delivered, in order, around the events in question."""
         table, asked = Table(self, positions), self.delivered.message[isin(self.delivered.at, positions)]
+        headings = {}
         for process in unique(self.process[self.delivered.at]):
             own = self.delivered[self.process[self.delivered.at] == process]
             shown = np.flatnonzero(isin(own.message, asked))
             for k in range(max(0, shown[0] - 2), min(len(own), shown[-1] + 3, shown[0] + 8)) if len(shown) else ():
                 message = self.message(own.at[k])
-                table.add(own.at[k], self.name(own.at[k]), f"no. {k + 1}", message, value=message)
-        return table.picture("Messages in the order in which each process delivered them")
+                headings[k] = f"no. {k + 1}"
+                table.add(own.at[k], self.name(own.at[k]), headings[k], message, value=message)
+        columns = [headings[k] for k in sorted(headings)]
+        return table.picture("Messages in the order in which each process delivered them", columns)
 
     @cached_property
     def unrecorded(self) -> Statement | None:

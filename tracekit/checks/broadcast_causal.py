@@ -112,7 +112,7 @@ def _named(events: MessageEvents) -> MessageEvents:
 
 
 @rule(
-    Broadcasts, "broadcast.causal-order", "delivery", "broadcast.message", measured=True,
+    Broadcasts, "broadcast.causal-order", "delivery", "broadcast.message", measured=True, on_request=True,
     method="deliveries against the causal past of their broadcasts",
 )  # fmt: skip
 def causal_order(b: Broadcasts) -> Finding:

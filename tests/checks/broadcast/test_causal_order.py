@@ -135,6 +135,14 @@ def test_a_missing_delivery_is_a_violation_only_in_a_complete_log():
     assert run(BROADCAST, as_broadcasts(REPLY_FIRST, complete=False)).verdict is Verdict.VIOLATED
 
 
+def test_the_picture_lists_deliveries_in_their_order():
+    violations = run(BROADCAST, simulate("fifo-only")).violations
+    assert violations
+    for violation in violations:
+        numbers = [int(column.removeprefix("no. ")) for column in violation.moment["columns"]]
+        assert numbers == sorted(numbers)
+
+
 def test_a_multicast_is_one_send_whichever_copy_is_logged_first():
     text = """
         a send question peer=b message=1 lamport=1
@@ -158,7 +166,7 @@ def test_the_causal_checks_count_only_if_they_are_named_or_declared(check, write
     def claiming(claim):
         return replace(trace, run=replace(trace.run, claims=(claim,)))
 
-    assert not is_required(trace)
+    assert check not in {result.check for result in tracekit.analyze(trace).checks}
     assert not any(is_required(trace, check=pattern) for pattern in (glob, "*"))
     assert not is_required(claiming(glob))
     assert is_required(claiming(check))
