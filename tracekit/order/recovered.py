@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int32, Int64, factorize, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.words import count
 from tracekit.kernels.engine import kernels
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.columns import Column
@@ -126,7 +127,7 @@ class Recovered:
         if self.firsts and self.firsts[0] == 0:
             parts.append("first events have clock 0 and are visible only through later ones")
         if self.still:
-            parts.append(f"{self.still:,} events did not advance their clock")
+            parts.append(f"{count(self.still, 'event')} did not advance the clock")
         if len(self.impossible):
             parts.append(f"{len(self.impossible):,} events with contradictory clocks left unordered")
         if len(self.silent):
