@@ -475,6 +475,14 @@ DECLARATIONS = ("raft.voters", "raft.voters_outgoing", "paxos.acceptors", "snaps
 """Fields that a process records once, and that hold until it records them again."""
 
 
+def having(trace: Trace, *names: str) -> NDArray[np.bool_]:
+    """The rows with a value in any of these columns."""
+    chosen = np.zeros(len(trace), np.bool_)
+    for name in trace.columns.keys() & names:
+        chosen |= trace.columns[name].present
+    return chosen
+
+
 def _with_declarations(trace: Trace, inside: NDArray[np.bool_]) -> Trace:
     """Repeats each process's latest declarations at its first event inside a window."""
     rows = np.flatnonzero(inside)

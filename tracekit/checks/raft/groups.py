@@ -12,11 +12,11 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.clusters import Cluster, Sign, find_clusters
 from tracekit.checks.raft.hints import may_have_clusters, records_signs
-from tracekit.checks.raft.lives import BOOTSTRAP, CLUSTER, MEMBERS, has_several, having, lives_of, terms_of, times_of
+from tracekit.checks.raft.lives import BOOTSTRAP, CLUSTER, MEMBERS, has_several, lives_of, terms_of, times_of
 from tracekit.checks.raft.state import STATE
 from tracekit.execution import Execution, transient
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, having
 
 GROUP = "raft.group"
 OF_ELECTIONS = {
@@ -188,7 +188,7 @@ def _rows_by_generation(trace: Trace, rows: Int64, is_wipe: Bool, term: Int64) -
 
 def _concerns_server(trace: Trace) -> Bool:
     stops = trace.is_kind(Kind.CRASH, Kind.RESTART, Kind.FAULT) | trace.named("raft.init", "raft.restart", "raft.crash")
-    return (stops | having(trace, (CLUSTER,))) & ~having(trace, STATE)
+    return (stops | having(trace, CLUSTER)) & ~having(trace, *STATE)
 
 
 def has_only_elections(trace: Trace) -> bool:
@@ -201,7 +201,7 @@ def event_without_group(execution: Execution) -> Statement | None:
     trace = execution.trace
     if not has_several(trace, GROUP):
         return None
-    of_raft = having(trace, STATE) | trace.named(*(name for name in trace.names if name.startswith("raft.")))
+    of_raft = having(trace, *STATE) | trace.named(*(name for name in trace.names if name.startswith("raft.")))
     for row in np.flatnonzero(of_raft & ~trace.columns[GROUP].present & ~_concerns_server(trace))[:1].tolist():
         return Statement(Why.FIELD_MISSING, f"{GROUP} is missing at {trace.event(row)}")
     return None

@@ -19,7 +19,7 @@ from tracekit.checks.raft.hearsay import NO_LEADER
 from tracekit.checks.raft.state import MESSAGES, ROLE_EVENTS
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, having
 
 CLUSTER, MEMBERS, BOOTSTRAP = "raft.cluster", "raft.members", "raft.bootstrap"
 CONFIGURATIONS = (MEMBERS, "raft.voters", "raft.voters_outgoing", "raft.entry_configurations")
@@ -97,13 +97,6 @@ def _numbers(trace: Trace, field: str) -> Int64:
     return np.where(column.present, column.values, -1)
 
 
-def having(trace: Trace, fields: Collection[str]) -> Bool:
-    """Which rows have one of some fields."""
-    recorded = [trace.columns[name].present for name in fields if name in trace]
-    has_one: Bool = np.logical_or.reduce([np.zeros(len(trace), np.bool_), *recorded])
-    return has_one
-
-
 def has_several(trace: Trace, field: str) -> bool:
     """Whether a field has more than one value."""
     column = trace.get(field)
@@ -144,11 +137,11 @@ def lives_of(trace: Trace) -> list[Life]:
     term = terms_of(trace)
     time = times_of(trace)
     is_bootstrap = trace.named(BOOTSTRAP)
-    acts = having(trace, OF_SERVERS) | trace.named(BOOTSTRAP, *ROLE_EVENTS, *MESSAGES)
+    acts = having(trace, *OF_SERVERS) | trace.named(BOOTSTRAP, *ROLE_EVENTS, *MESSAGES)
     if has_several(trace, CLUSTER):  # An observer's id then says whom it observes.
-        acts |= having(trace, (CLUSTER,))
+        acts |= having(trace, CLUSTER)
     is_server = isin(trace.process, trace.process[acts])
-    has_members = having(trace, CONFIGURATIONS)
+    has_members = having(trace, *CONFIGURATIONS)
     spans = [*_cut_servers(trace, is_server, term, is_bootstrap), *_cut_observers(trace, has_members & ~is_server)]
     owner = np.full(len(trace), -1)
     for number, rows in enumerate(spans):

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from tracekit.analysis.parts.cut import ByColumn, Cut
-from tracekit.analysis.parts.cuts.choosing import by, columns, having, keeps_order, of_domain, stops
+from tracekit.analysis.parts.cuts.choosing import by, columns, keeps_order, of_domain, stops
 from tracekit.base.arrays import Bool
 from tracekit.checks.rules.fields import is_recorded
 from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, having
 
 FIELDS = columns("commit.*")
 

@@ -13,7 +13,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import MAY_BE_TORN, Trace
+from tracekit.trace.trace import MAY_BE_TORN, Trace, having
 
 Rows = Callable[[Trace], Bool]
 COMMON = ("name", "message", "peer", "index", "true_time_ns", "time_ns", "source", "line", MAY_BE_TORN)
@@ -39,14 +39,6 @@ def keeps_order(sample: Trace) -> bool:
     """Whether some rows show no order that the run does not have. Matching messages without ids takes all of them."""
     by_position = sample.run.channels.get("fifo") and sample.run.channels.get("reliable")
     return has_ids(sample) or not ("vclock" in sample or by_position)
-
-
-def having(piece: Trace, *names: str) -> Bool:
-    """The rows with a value in any of these columns."""
-    chosen = np.zeros(len(piece), np.bool_)
-    for name in piece.columns.keys() & names:
-        chosen |= piece.columns[name].present
-    return chosen
 
 
 def stops(piece: Trace) -> Bool:

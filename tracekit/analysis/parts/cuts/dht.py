@@ -7,14 +7,14 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.analysis.parts.cut import SHARED, UNREAD, ByColumn, Cut, Labels, labels_of
-from tracekit.analysis.parts.cuts.choosing import by, columns, evenly_timed, having, keeps_order, stops
+from tracekit.analysis.parts.cuts.choosing import by, columns, evenly_timed, keeps_order, stops
 from tracekit.base.arrays import Bool
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.dht.ring import Ring
 from tracekit.execution import Execution
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, having
 
 FIELDS = columns("dht.*")
 OF_KEYS = ("dht.put", "dht.delete", "dht.store", "dht.drop")

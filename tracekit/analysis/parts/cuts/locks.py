@@ -9,7 +9,6 @@ from tracekit.analysis.parts.cuts.choosing import (
     all_or_none,
     columns,
     evenly_timed,
-    having,
     keeps_order,
     stops,
     unlabelled,
@@ -18,7 +17,7 @@ from tracekit.base.arrays import Bool
 from tracekit.checks.lock.events import DECIDED, HELD, UNCLEAR, Locks
 from tracekit.checks.lock.holdings import decided, held
 from tracekit.execution import Execution
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, having
 
 EVENTS = (*DECIDED, *HELD, "lock.accept")
 

@@ -7,12 +7,12 @@ from functools import partial
 import numpy as np
 
 from tracekit.analysis.parts.cut import SHARED, ByColumn, Cut, Labels, first_of_each, labels_of
-from tracekit.analysis.parts.cuts.choosing import by, by_process, columns, having, stops
+from tracekit.analysis.parts.cuts.choosing import by, by_process, columns, stops
 from tracekit.base.arrays import Bool
 from tracekit.checks.smr import Machines
 from tracekit.execution import Execution
 from tracekit.order.program import ProgramOrder
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, having
 
 
 def _stops(piece: Trace) -> Bool:

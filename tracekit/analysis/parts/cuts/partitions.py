@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from tracekit.analysis.parts.cut import ByColumn, Cut
-from tracekit.analysis.parts.cuts.choosing import by, columns, evenly_timed, having, keeps_order, of_domain, stops
+from tracekit.analysis.parts.cuts.choosing import by, columns, evenly_timed, keeps_order, of_domain, stops
 from tracekit.base.arrays import Bool
 from tracekit.execution import Execution
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, having
 
 FIELDS = columns("partition.*")
 RECORDS = ("partition.append", "partition.deliver")

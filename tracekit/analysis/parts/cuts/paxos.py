@@ -5,12 +5,12 @@ from __future__ import annotations
 from functools import partial
 
 from tracekit.analysis.parts.cut import ByColumn, Cut
-from tracekit.analysis.parts.cuts.choosing import by, columns, having, keeps_order, of_domain, stops
+from tracekit.analysis.parts.cuts.choosing import by, columns, keeps_order, of_domain, stops
 from tracekit.base.arrays import Bool
 from tracekit.checks.paxos.steps import OF_ONE_INSTANCE, Paxos
 from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, having
 
 STEPS = ("paxos.start_ballot", "paxos.prepare", "paxos.promise", *OF_ONE_INSTANCE)
 FIELDS = columns("paxos.*")

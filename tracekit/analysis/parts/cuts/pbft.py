@@ -5,11 +5,11 @@ from __future__ import annotations
 from functools import partial
 
 from tracekit.analysis.parts.cut import ByColumn, Cut
-from tracekit.analysis.parts.cuts.choosing import by, columns, having, of_domain
+from tracekit.analysis.parts.cuts.choosing import by, columns, of_domain
 from tracekit.base.arrays import Bool
 from tracekit.checks.pbft.messages import OF_VIEWS, VOTES, Pbft
 from tracekit.execution import Execution
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, having
 
 OF_SEQUENCES = (*VOTES, "pbft.execute", "pbft.checkpoint", "pbft.stable_checkpoint")
 OF_REQUESTS = ("pbft.request", "pbft.pre_prepare", "pbft.execute")

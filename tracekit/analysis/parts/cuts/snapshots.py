@@ -9,13 +9,14 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.analysis.parts.cut import Carry, Cut, Forgotten, InTime, Window, first_of_each, last_of_each
-from tracekit.analysis.parts.cuts.choosing import all_or_none, columns, has_ids, having
+from tracekit.analysis.parts.cuts.choosing import all_or_none, columns, has_ids
 from tracekit.analysis.parts.cuts.messages import SEND, beyond, mask, with_messages, without_send
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.checks.snapshot.reading import CHANNEL_STATE, INIT, MARKER, RECORD, Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED
 from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
+from tracekit.trace.trace import having
 
 SNAPSHOT = Forgotten("an earlier snapshot")
 

@@ -6,12 +6,12 @@ The measurements of requests are facts about the whole run, such as percentiles,
 from __future__ import annotations
 
 from tracekit.analysis.parts.cut import Cut
-from tracekit.analysis.parts.cuts.choosing import columns, having, of_domain, stops
+from tracekit.analysis.parts.cuts.choosing import columns, of_domain, stops
 from tracekit.base.arrays import Bool
 from tracekit.checks.raft.lives import CLUSTER, CONFIGURATIONS
 from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, having
 
 ROLE_FIELDS = ("raft.term", "raft.role", "raft.vote", "raft.leader", "raft.last_*", "paxos.*promised")
 ELECTION_EVENTS = (

@@ -11,7 +11,6 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.analysis.parts.cut import ByColumn, Carry, Cut, InTime, Labels, Window, labels_of
-from tracekit.analysis.parts.cuts.choosing import having
 from tracekit.analysis.parts.cuts.raft.elections import hand_on_elections
 from tracekit.analysis.parts.cuts.raft.forgotten import OTHER_GROUP
 from tracekit.analysis.parts.cuts.raft.handover import Handover
@@ -26,7 +25,7 @@ from tracekit.checks.raft.view import Raft
 from tracekit.execution import Execution
 from tracekit.history.operations import client_rows
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import MAY_BE_TORN, Trace
+from tracekit.trace.trace import MAY_BE_TORN, Trace, having
 
 APPLIED, SNAPSHOT = "raft.apply_index", "raft.snapshot_index"
 FOR_WITNESSES = {"name", "source", "line", "time_ns", "true_time_ns", MAY_BE_TORN}
