@@ -70,6 +70,14 @@ def test_a_vote_counts_unless_it_is_recorded_after_the_election(lines: list[str]
     assert judge(run(lines, clock)).verdict is verdict
 
 
+@pytest.mark.parametrize("clock", ["", "index"])
+def test_a_vote_for_an_unknown_name_may_be_for_the_winner(clock: str) -> None:
+    lines = ["b raft.state raft.term=1 raft.vote=host-1", LEAD, "c raft.state raft.term=2"]
+    assert judge(run(lines, clock)).verdict is UNKNOWN
+    names_the_winner = "b raft.state raft.term=2 raft.vote=a"
+    assert judge(run([*lines, names_the_winner], clock)).verdict is VIOLATED
+
+
 def test_a_pass_says_that_the_votes_are_taken_as_received() -> None:
     assert "counts as received" in render(analyze(run([VOTE, LEAD]), check=RULE), width=400)
 

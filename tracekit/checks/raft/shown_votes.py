@@ -6,6 +6,8 @@ recording puts it after the election.
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64
@@ -34,11 +36,24 @@ def records_vote_messages(raft: ServerStates) -> bool:
 def voted_by_states(raft: ServerStates, won: Leaders, votes: Votes) -> Answers:
     """Shape (elections, names): whether each server had voted for the winner."""
     is_unrecorded = may_have_voted(raft, won) | ~_is_seen_long_enough(raft, won)
-    voted = np.where(is_unrecorded, MAYBE, NO)
+    voted = np.where(is_unrecorded | _voted_for_alias(raft, won, votes), MAYBE, NO)
     election, vote = won.join(votes, "term", process="candidate")
     shown = _is_in_time(raft, votes.at[vote], won.at[election])
     shown[votes.voter[vote] == won.process[election]] = YES  # It voted for itself when it began to campaign.
     np.maximum.at(voted, (election, votes.voter[vote]), shown)
+    return voted
+
+
+def _voted_for_alias(raft: ServerStates, won: Leaders, votes: Votes) -> Bool:
+    """Shape (elections, names): who voted in that term for what may be another name of the winner, such as its id."""
+    has_log = raft.shows(raft.first)
+    for_strangers = votes[~has_log[votes.candidate]]
+    is_called_by_name = won.among(votes[votes.voter != votes.candidate], process="candidate")
+    by_group = replace(for_strangers, voter=raft.section_of_name[for_strangers.voter])
+    election, vote = won.join(by_group, "term", group="voter")
+    voted = np.zeros((len(won), len(raft.names)), np.bool_)
+    voted[election, for_strangers.voter[vote]] = True
+    voted[is_called_by_name] = False
     return voted
 
 

@@ -158,6 +158,6 @@ def leader_quorum(raft: Raft) -> Finding:
     if raft.voters.reason and raft.sections.any(won.at):
         return Finding(0, reasons=(raft.voters.reason,))
     answers = raft.unless_deferred(won.at, raft.voters.quorum(won.at, voted))
-    why = Statement(Why.EVENTS_MISSING, "the votes are not recorded, or only after the election")
+    why = Statement(Why.EVENTS_MISSING, "the votes are missing, follow the election, or name no known server")
     rests_on = (*raft.voters.rests_on, VOTES_ARRIVED)
     return every(won, answers, describe, why, rests_on=rests_on, method="votes that the servers' states show")
