@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from reference_impls.runtime.effects import Effect, Note, Send, SetTimer
 from reference_impls.runtime.process import Stable
 
-THINK = (200_000, 4_000_000)
+THINK = (200_000, 6_000_000)
 """The range of the pause between two broadcasts, in ns."""
 
 
