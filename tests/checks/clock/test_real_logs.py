@@ -113,12 +113,14 @@ def test_a_hybrid_clock_must_merge_although_messages_have_no_ids(physical, logic
 # Lines that only print the clock
 
 STARTING = [f"{name} internal {step} !" for name in "abc" for step in ("starting", "listening")]
+UNNAMED = [f"{name} internal !" for name in "aabbcc"]
 STOPPING = [f"{name} internal stopping !" for name in "abc"]
 
 
 @pytest.mark.parametrize("check", BOTH)
 def test_lines_at_start_up_and_shutdown_need_not_tick(check):
     assert verdict(check, stamped(*STARTING, *BUSY, *STOPPING)) == "holds"
+    assert verdict(check, stamped(*UNNAMED, *BUSY)) == "holds"
 
 
 @pytest.mark.parametrize("check", BOTH)
@@ -194,6 +196,7 @@ def test_a_new_run_excuses_nothing_else(check, lines):
         *(multicast(second) for second, _ in MULTICASTS.values()),
         multicast("a send news message=21 peer=c !", *work("b"), "a send news message=22 peer=b !"),
         stamped(*STARTING, *BUSY, *STOPPING),
+        stamped(*UNNAMED, *BUSY),
         stamped(*STARTING, *BUSY, "a internal flush !", *work(), *STOPPING),
         stamped(*BUSY, "a internal work !"),
         stamped(*BUSY, *second_run()),

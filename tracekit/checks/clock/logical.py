@@ -233,7 +233,7 @@ class LogicalClocks(RowView):
 
     def must_tick(self, rows: Int64) -> Bool:
         """Which of some events must advance their process's clock."""
-        must: Bool = self.convention.must[self.trace.kind[rows]] & ~isin(rows, self.copies)
+        must: Bool = self.convention.must[self.trace.kind[rows]] & ~isin(rows, np.append(self.copies, self.printed))
         return must
 
     def judge(self) -> Errors:
@@ -457,7 +457,9 @@ class CountingClocks(LogicalClocks):
         before: the earlier row, or -1 for the start of the process.
         itself: whether the later event ticked too.
         """
-        known = self.timed.present[rows] & ((before < 0) | self.timed.present[before])
+        shows_clock = self.timed.present.copy()
+        shows_clock[self.printed] = True
+        known = shows_clock[rows] & ((before < 0) | shows_clock[before])
         known &= np.abs(self.clock[rows]) < UNLIMITED
         earlier = np.where(before >= 0, self.clock[before], -1)
         between: Int64 = np.where(known & (np.abs(earlier) < UNLIMITED), self.clock[rows] - earlier - itself, UNLIMITED)

@@ -27,6 +27,8 @@ def find_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
     on_edge = np.bincount(sort, idle & (at_start | at_end))
     is_printing = 2 * on_edge > np.bincount(sort, idle)
     is_unnamed_zero = trace.is_kind(Kind.INTERNAL) & (sort == 0) & at_start
+    # A single repeated zero may be a missing tick of a clock that counts from zero.
+    is_unnamed_zero &= np.count_nonzero(is_unnamed_zero & (timed.before >= 0)) > 1
     printed: Bool = (idle & is_printing[sort] & ~_has_fallen(timed, clock)) | is_unnamed_zero
 
     # The line before the first tick stays, because it shows from which value the clock ticked.
@@ -37,7 +39,11 @@ def find_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
 
 def may_be_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
     """Shape (n,): the rows of a part that may only print the clock, depending on where the run's logs end. O(n)."""
-    return _never_ticking(trace, timed, _edges(trace, timed, clock, zero)[0])[0]
+    ticks, _, _ = _edges(trace, timed, clock, zero)
+    idle, _ = _never_ticking(trace, timed, ticks)
+    stays_at_zero = trace.is_kind(Kind.INTERNAL) & zero & (timed.before >= 0) & zero[timed.before]
+    may_print: Bool = idle | stays_at_zero
+    return may_print
 
 
 def _has_fallen(timed: Timed, clock: Int64) -> Bool:
