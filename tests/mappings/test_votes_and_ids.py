@@ -165,3 +165,39 @@ def test_a_lone_redpanda_broker_leads_a_term_again_only_after_a_wipe(
 
     result = analyzed(tmp_path, life(1, 0) + life(1, term).replace("03-04", "03-06"))
     assert bool(result.violations) == is_violated
+
+
+def test_a_role_in_another_ratis_group_does_not_hide_a_vote(tmp_path: Path) -> None:
+    other_group = ratis("elm", role(1, "CANDIDATE", "LEADER", 2)).replace("group-0A", "group-0B")
+    log = ratis("elm", STANDS) + other_group + ratis("elm", campaign(2, 5), YIELDS, reply(4, "yew", 5))
+    assert outcome(tmp_path, log) == {TWO_VOTES}
+
+
+def test_a_candidacy_in_another_ratis_group_does_not_make_a_late_line_count(tmp_path: Path) -> None:
+    other_group = ratis("elm", role(4, "FOLLOWER", "CANDIDATE", 2)).replace("group-0A", "group-0B")
+    log = ratis("elm", STANDS, YIELDS, reply(4, "yew", 6)) + other_group + ratis("elm", campaign(5, 5))
+    assert outcome(tmp_path, log, ratis("yew", role(6, "CANDIDATE", "LEADER", 6))) == 0
+
+
+JRAFT_WINS = "1 Node <g/elm:1> become leader of group, term=3, conf=elm:1,yew:1,box:1, oldConf=."
+JRAFT_RIVAL = "5 Another peer yew:1 declares that it is the leader at term 4 which was occupied by leader box:1."
+BRAFT_WINS = "1 node.cpp:7] node g:elm:1:0 term 3 become leader of group elm:1:0,yew:1:0,box:1:0 "
+BRAFT_RIVAL = (
+    "5 node.cpp:9] Another peer g:yew:1:0 declares that it is the leader at term=4 which was occupied by leader=box:1:0"
+)
+
+
+@pytest.mark.parametrize(
+    ("messages", "expected"),
+    [
+        ((JRAFT_WINS, JRAFT_RIVAL), {TWO_LEADERS}),
+        ((JRAFT_WINS, JRAFT_WINS.replace("<g/", "<h/"), JRAFT_RIVAL), {TWO_LEADERS}),
+        ((BRAFT_WINS, BRAFT_RIVAL), {TWO_LEADERS}),
+        ((JRAFT_WINS, JRAFT_RIVAL.partition(" which")[0]), 3),
+    ],
+    ids=["one group", "two groups", "braft", "torn"],
+)
+def test_a_jraft_server_that_refuses_a_second_leader_names_both(
+    messages: tuple[str, ...], expected: int | set[str], tmp_path: Path
+) -> None:
+    assert outcome(tmp_path, lines(JAVA, *messages)) == expected

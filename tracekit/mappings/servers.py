@@ -28,6 +28,7 @@ from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 SERVER, TIME, PAUSE = "@server", "@time", "@pause"
+NEIGHBORS = ("@before", "@after")
 LONG_PAUSE_NS = 60 * authors.SECOND
 RUNS, BOOT, START, UNKNOWN = "runs", "boot", "start", "unknown"
 """The meanings that [servers] acts on. A line may only show that its server was running, or that it is starting up. At
@@ -89,6 +90,8 @@ class Servers:
         self._name(stated, *self._cut_at_repeats(stated))
         self._put_in_order()
         self._look_around(self.table.columns[SERVER].codes.astype(np.int64))
+        if self.rules.group:
+            self._look_around_in_groups(apply(self.table, self.rules.group)["name"])
         self._keep(self.table.column(MEANING).present)
         self._skip_unsaved_terms()
         if self.rules.group and not apply(self.table, self.rules.group)["name"].present.all():
@@ -235,17 +238,23 @@ class Servers:
         _, first, line = np.unique(server * len(texts) + texts, return_index=True, return_inverse=True)
         self._keep((self.piece[first][line] == self.piece) | ~self.stamps.present[self.stamp])
 
-    def _look_around(self, owner: Int64) -> None:
-        """Adds the columns ``@before.X``, ``@after.X``, ``@only.X`` and ``@several.X`` for each owner."""
+    def _look_around(self, owner: Int64, prefixes: Sequence[str] = (*NEIGHBORS, "@only", "@several")) -> None:
+        """Adds the columns with these prefixes, such as ``@before.X``, for each owner."""
         sources = (*self.guesses.mapping.sources, *self.rules.name, *self.rules.group)
         order = order_by(owner)
         owner, back = owner[order], np.argsort(order)
         for path in {*(path for source in sources for path in source.paths), *self.rules.once.values()}:
             where, _, name = path.partition(".")
-            if where in ("@before", "@after", "@only", "@several"):
+            if where in prefixes:
                 values = self.table.column(name).take(order)
                 rows = _rows_around(where, _codes(values), owner)
                 self.table.columns[path] = values.take(rows).only(rows >= 0).take(back)
+
+    def _look_around_in_groups(self, groups: Values) -> None:
+        """Limits ``@before.X`` and ``@after.X`` to the row's Raft group, since a server has a role in each group."""
+        server = self.table.columns[SERVER].codes.astype(np.int64)
+        group = _codes(groups) + 1
+        self._look_around(server * (len(groups.labels) + 1) + group, NEIGHBORS)
 
     def _skip_unsaved_terms(self) -> None:
         """Skips a server's last term before a `RESTART` in an earlier one, unless it won that term.
