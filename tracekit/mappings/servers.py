@@ -28,7 +28,6 @@ from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 SERVER, TIME, PAUSE = "@server", "@time", "@pause"
-NEIGHBORS = ("@before", "@after")
 LONG_PAUSE_NS = 60 * authors.SECOND
 RUNS, BOOT, START, UNKNOWN = "runs", "boot", "start", "unknown"
 """The meanings that [servers] acts on. A line may only show that its server was running, or that it is starting up. At
@@ -238,8 +237,9 @@ class Servers:
         _, first, line = np.unique(server * len(texts) + texts, return_index=True, return_inverse=True)
         self._keep((self.piece[first][line] == self.piece) | ~self.stamps.present[self.stamp])
 
-    def _look_around(self, owner: Int64, prefixes: Sequence[str] = (*NEIGHBORS, "@only", "@several")) -> None:
-        """Adds the columns with these prefixes, such as ``@before.X``, for each owner."""
+    def _look_around(self, owner: Int64, suffix: str = "") -> None:
+        """Adds ``@before.X``, ``@after.X``, ``@only.X`` and ``@several.X`` by owner, with `suffix` before the dot."""
+        prefixes = {where + suffix: where for where in ("@before", "@after", "@only", "@several")}
         sources = (*self.guesses.mapping.sources, *self.rules.name, *self.rules.group)
         order = order_by(owner)
         owner, back = owner[order], np.argsort(order)
@@ -247,14 +247,14 @@ class Servers:
             where, _, name = path.partition(".")
             if where in prefixes:
                 values = self.table.column(name).take(order)
-                rows = _rows_around(where, _codes(values), owner)
+                rows = _rows_around(prefixes[where], _codes(values), owner)
                 self.table.columns[path] = values.take(rows).only(rows >= 0).take(back)
 
     def _look_around_in_groups(self, groups: Values) -> None:
-        """Limits ``@before.X`` and ``@after.X`` to the row's Raft group, since a server has a role in each group."""
+        """Adds ``@before_in_group.X`` and the like, since a server has a role in each Raft group."""
         server = self.table.columns[SERVER].codes.astype(np.int64)
         group = _codes(groups) + 1
-        self._look_around(server * (len(groups.labels) + 1) + group, NEIGHBORS)
+        self._look_around(server * (len(groups.labels) + 1) + group, "_in_group")
 
     def _skip_unsaved_terms(self) -> None:
         """Skips a server's last term before a `RESTART` in an earlier one, unless it won that term.
