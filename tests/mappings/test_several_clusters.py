@@ -137,9 +137,11 @@ def test_sentinels_that_all_start_in_epoch_0_again_are_a_new_cluster(tmp_path: P
 
     assert outcome(tmp_path, life(1, "a", "a") + life(30, "a", "b"), life(2, "b", "a") + life(31, "b", "b")) == 0
     assert TWO_LEADERS in outcome(tmp_path, life(1, "a", "a"), life(2, "b", "a") + life(31, "b", "b"))
+    assert outcome(tmp_path, life(1, "a", "a") + life(30, "c", "d"), life(2, "b", "a") + life(31, "d", "d")) == 3
+    assert TWO_LEADERS in outcome(tmp_path, life(1, "a", "a"), life(2, "b", "a") + life(31, "d", "d"))
 
 
-def test_patroni_has_groups_only_if_secondaries_follow_different_leaders_at_once(tmp_path: Path) -> None:
+def test_patroni_may_have_groups_if_secondaries_follow_different_leaders_at_once(tmp_path: Path) -> None:
     def log(text: str, *seconds: int) -> str:
         return lines(PATRONI, *(f"{second} {text}" for second in seconds))
 
@@ -149,3 +151,13 @@ def test_patroni_has_groups_only_if_secondaries_follow_different_leaders_at_once
     assert outcome(tmp_path, *leaders, of_b, log(follows("c", "a"), 4, 14, 24)) == 3
     assert outcome(tmp_path, *leaders, of_b, log(follows("c", "a"), 4)) == {OVERLAP}
     assert outcome(tmp_path, *leaders, of_b) == {OVERLAP}
+
+
+def test_a_citus_coordinator_shares_its_lock_only_with_nodes_that_have_followed_it(tmp_path: Path) -> None:
+    connects = "2 establishing a new patroni citus connection to postgres"
+    coordinator = lines(PATRONI, f"1 {leader('a')}", connects, *(f"{at} {leader('a')}" for at in (11, 21, 31)))
+    leads = lines(PATRONI, *(f"{at} {leader('b')}" for at in (12, 22, 32)))
+    follows = lines(PATRONI, "3 no action. I am (b), a secondary, and following a leader (a)")
+    assert outcome(tmp_path, coordinator, follows) == 0
+    assert outcome(tmp_path, coordinator, leads) == 3
+    assert outcome(tmp_path, coordinator, follows + leads) == {OVERLAP}

@@ -29,6 +29,7 @@ FIELDS = (
         "The process that is granted, holds or held the lock. If absent, the process that records the event.",
     ),
     Field("lock.follows", Type.TEXT, "At lock.lack, the process that this one believes to hold the lock."),
+    Field("lock.grouped_by", Type.TEXT, "What splits the processes into unnamed groups with a lock each: `Citus`."),
     Field(
         "lock.mode",
         Type.TEXT,

@@ -69,6 +69,8 @@ CASES = {
     "all at term 0": (f"{OLD}; 20 a is 0; 20 b is 0; 20 c is 0; 21 b lead 1", UNKNOWN),
     "short runs at term 0": (f"{SHORT}; 3 a is 0; 3 b is 0; 3 c is 0; 4 a lead 1; 4 b is 1; 4 c is 1", UNKNOWN),
     "replaced much later": ("1 a lead 1; 900 b wipe 0; 901 b lead 1", UNKNOWN),
+    "all replaced": ("1 a lead 1; 1 b is 1 vote=a; 5 c wipe 0; 5 d wipe 0; 6 d is 1 vote=c; 6 c lead 1", UNKNOWN),
+    "two halves": ("0 c wipe 0; 0 d wipe 0; 1 a lead 1; 1 b is 1 vote=a; 6 d is 1 vote=c; 6 c lead 1", VIOLATED),
     "joined at once": ("1 a lead 1; 2 b wipe 0; 3 b lead 1", VIOLATED),
 }  # fmt: skip
 SAFETY = "raft.election-safety"

@@ -5,6 +5,7 @@ Patroni with Citus is such a system. Processes that lack one lock agree on its h
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 from itertools import combinations
@@ -34,24 +35,37 @@ class _Following(NamedTuple):
 
 
 def guess_one_group(trace: Trace) -> tuple[Guess, ...]:
-    """The guess that there is one group, if two processes follow different holders at once and share none."""
+    """The guess that there is one group, if the log gives a sign of several."""
     periods = _find_periods(trace)
     linked = link((period.process, period.holder) for period in periods)
-    conflicts = (
-        (first, second)
-        for first, second in combinations(periods, 2)
-        if second.since <= first.until and second.holder not in linked[first.holder]
-    )
-    if len(set(linked.values())) < 2 or (conflict := next(conflicts, None)) is None:
+    evidence = _find_disagreement(periods, linked) or _find_mention(trace)
+    if not evidence:
         return ()
-    first, second = conflict
-    evidence = f"{first.process} follows {first.holder} while {second.process} follows {second.holder}"
     groups = [min(linked.get(process, [process])) for process in trace.processes]
     other = Alternative(
         "each group has its own lock", evidence, ADVICE, partial(_with_own_locks, trace, groups), reverses=(VIOLATION,)
     )
     declare = "pass longer logs, in which the processes name a common holder"
     return (Guess(Assumed.MEMBERS, "all processes compete for the same lock", "assumed", declare, [other]),)
+
+
+def _find_disagreement(periods: list[_Following], linked: Mapping[str, frozenset[str]]) -> str:
+    """Says so if two processes follow different holders at once, and share none."""
+    if len(set(linked.values())) < 2:
+        return ""
+    for first, second in combinations(periods, 2):
+        if second.since <= first.until and second.holder not in linked[first.holder]:
+            return f"{first.process} follows {first.holder} while {second.process} follows {second.holder}"
+    return ""
+
+
+def _find_mention(trace: Trace) -> str:
+    """Says so if the log itself shows that the system has groups."""
+    column = trace.get("lock.grouped_by")
+    if column is None or not column.present.any():
+        return ""
+    row = int(column.present.argmax())
+    return f"{trace.processes[trace.process[row]]} uses {column.at(row)}, which has several groups"
 
 
 def _find_periods(trace: Trace) -> list[_Following]:

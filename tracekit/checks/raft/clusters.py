@@ -129,9 +129,18 @@ def _by_configurations(trace: Trace, lives: Cluster) -> Iterator[Sign]:
         for number in range(1, len(clusters)):
             old = _join(clusters[:number])
             new = _join(clusters[number:])
-            if all(life.is_bootstrapped for life in clusters[number]) and _pause(old, new) >= LONG_PAUSE_NS:
-                evidence = f"{new[0].server} starts empty, long after the last event of {old[0].server}"
+            starts_empty = all(life.is_bootstrapped for life in clusters[number])
+            if starts_empty and (evidence := _why_replaced(old, new)):
                 yield Sign((old, new), evidence, "their configurations are not recorded")
+
+
+def _why_replaced(old: Cluster, new: Cluster) -> str:
+    """Why servers that start empty may have replaced the earlier ones, instead of joining them."""
+    if _pause(old, new) >= LONG_PAUSE_NS:
+        return f"{new[0].server} starts empty, long after the last event of {old[0].server}"
+    if 1 < len(old) <= len(new) and not _starts_before_end(old, new):
+        return f"{len(new):,} new servers start after the last event of the others"
+    return ""
 
 
 def _doubt_configurations(trace: Trace, clusters: Sequence[Cluster]) -> str:

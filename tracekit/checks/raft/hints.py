@@ -9,7 +9,6 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, factorize
-from tracekit.checks.raft.clusters import LONG_PAUSE_NS
 from tracekit.checks.raft.lives import (
     BOOTSTRAP,
     CLUSTER,
@@ -62,7 +61,7 @@ def _lack_common_member(trace: Trace, group: Int64) -> list[int]:
 
 
 def _fresh_starts(trace: Trace, group: Int64, *, weakly: bool) -> Bool:
-    """The rows at which a server starts empty after it has been in a term, or `weakly` long after others have."""
+    """The rows at which a server starts empty after it has been in a term, or `weakly` after others have."""
     term = terms_of(trace)
     is_bootstrap = trace.named(BOOTSTRAP)
     server = factorize(group * len(trace.processes) + trace.process)[1]
@@ -71,7 +70,7 @@ def _fresh_starts(trace: Trace, group: Int64, *, weakly: bool) -> Bool:
         return is_bootstrap & had_state
     never_stops = _earliest(server, trace.seq, stops_of(trace)) == NEVER
     time = times_of(trace)
-    is_late = time - LONG_PAUSE_NS >= _earliest(group, time, time >= 0)
+    is_late = time > _earliest(group, time, (time >= 0) & (term > 0))
     starts: Bool = (is_bootstrap & (had_state | is_late)) | ((term == 0) & had_state & never_stops)
     return starts
 
