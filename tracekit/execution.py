@@ -18,7 +18,7 @@ from tracekit.history.models.jepsen import workload_named
 from tracekit.history.models.model import Model
 from tracekit.history.operations import Operations, operations_of
 from tracekit.history.restating import restate_workload
-from tracekit.history.spelling import fold_call_names, recorded_spellings
+from tracekit.history.spelling import fold_call_names, recorded_spellings, settle_values
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.matching import Messages, match
 from tracekit.order.program import ProgramOrder
@@ -179,7 +179,7 @@ class Execution:
             trace, self.options = self.excerpt.applied(trace), _with_options_of(self.excerpt, self.options)
         model = self.options.model or trace.run.model
         named = model if isinstance(model, str) else ""
-        trace = recorded = drop_empty_columns(trace)
+        trace = recorded = settle_values(drop_empty_columns(trace), model)
         if not (self.options.monitors or self.options.never or self.options.inevitable):  # these may name calls
             trace = fold_call_names(trace, model)
         self.spellings = recorded_spellings(recorded, trace)

@@ -11,9 +11,9 @@ from benchmarks.recordings import record
 from tracekit.formats import captures, values
 from tracekit.formats.captures import extract_groups, values_of_key
 from tracekit.formats.programs import compile_program
+from tracekit.formats.tables import cells
 from tracekit.inputs.reading import read_trace
 from tracekit.kernels import engine
-from tracekit.mappings import rows
 
 ATOMS = [*"aabB1 .=]{é", r"\d", r"\w", r"\S", r"\s", r"\x20", r"\.", "[ab]", "[^a ]", "[]a]", "[[:upper:]]", r"\pL"]
 ANCHORS = ["^", "$", r"\A", r"\z", r"\b", "(?i)", "(?-i)"]
@@ -91,7 +91,7 @@ def test_a_long_log_reads_like_a_short_one(tmp_path, monkeypatch, format):
     odd = [line.replace("INFO", "INFO ").replace("StoreClient", "Störe") for line in lines[700:900]]
     path.write_text("\n".join([*lines[:700], "", "  at Foo.bar(Foo.java:1)", *odd, *lines[900:]]))
     short = read_trace(path, f"{path}.toml")
-    for module, name, size in [(captures, "KERNEL_FROM", 0), (captures, "SLICE", 300), (rows, "SLICE", 300)]:
+    for module, name, size in [(captures, "KERNEL_FROM", 0), (captures, "SLICE", 300), (cells, "SLICE", 300)]:
         monkeypatch.setattr(module, name, size)
     monkeypatch.setattr(values, "LONG", 300)
     long = read_trace(path, f"{path}.toml")

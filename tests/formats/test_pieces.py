@@ -17,8 +17,9 @@ from tracekit.errors import TracekitError
 from tracekit.formats import edn, json_columns, pieces
 from tracekit.formats.jepsen import history, scan
 from tracekit.formats.json_columns import JsonColumn, Source
-from tracekit.formats.native import csv_rows, json_cells, json_lines, recording, recording_csv
+from tracekit.formats.native import json_lines, recording, recording_csv
 from tracekit.formats.pieces import Text
+from tracekit.formats.tables import csv_rows, json_cells
 from tracekit.formats.text import read_bytes
 from tracekit.inputs.memory_files import MemoryPath
 from tracekit.kernels import engine, json_values
@@ -103,7 +104,7 @@ def mutations(seed: int, write: Callable[[Random], str], alphabet: str) -> Itera
 def test_the_kernel_accepts_only_json_and_writes_it_as_the_encoder_does(work: int) -> None:
     texts = [text.encode() for text in mutations(1, odd_texts.any_json, '[]{},:"\\ 0-.eu\t')]
     ends = np.cumsum([len(text) for text in texts])
-    source = json_cells.JsonText(b"".join(texts), work, json_cells.loads_exactly)
+    source = json_cells.JsonText(b"".join(texts), work)
     _, kind, found = source.values(np.stack([np.append(0, ends[:-1]), ends], axis=1), listed=False)
     accepted = np.flatnonzero(kind != json_values.REFUSED)
     canonical = json_cells.Cells.of(source, kind, found, accepted).canonical().to_pylist()
@@ -209,6 +210,6 @@ def test_the_kernel_finds_the_rows_that_arrow_finds() -> None:
     for _ in range(500):
         data = "".join(random.choices('""",,,ab \n\n\r\0', k=random.randrange(30))).encode()
         table, wrong = csv_rows._parse(memoryview(data), header)
-        assert engine.kernels("csv_rows", 0).rows(data, 0, ord(","), np.empty((0, 2), np.int64))[0] == len(table) + len(
-            wrong
-        )
+        assert engine.kernels("csv_rows", 0).rows(data, 0, ord(","), 0, np.empty((0, 2), np.int64))[0] == len(
+            table
+        ) + len(wrong)

@@ -74,9 +74,9 @@ class TestReading:
 
     def test_bad_values_and_rows_are_located(self, tmp_path: Path) -> None:
         rows = [
-            HEAD, event(0), "{", event(1, lamport="x"), event("2"), "[1]", event(3, kind="sent"),
+            HEAD, event(0), "{", event(1, lamport="x"), event("two"), "[1]", event(3, kind="sent"),
             event(4, vclock={"n1": -1}), event(5, time_ns=1.5), event(6, **{"raft.term": True}), event(7, txn=[3]),
-            {"a": 1}, event(8, process=3), event(9, op=2**63), event(10, txn=[{"f": 3, "key": "x"}]),
+            {"a": 1}, event(8, process=3.5), event(9, op=2**63), event(10, txn=[{"f": True, "key": "x"}]),
         ]  # fmt: skip
         trace = read(log(tmp_path / "t.jsonl", *rows))
         assert trace.seq.tolist() == [0, 1, 4, 5, 6, 7, 9, 10]

@@ -14,8 +14,8 @@ import pytest
 from tracekit import read_trace
 from tracekit.formats import matches
 from tracekit.formats.expressions import compile_expression
-from tracekit.formats.native import json_cells
 from tracekit.formats.shiviz import DELIMITER, EXPRESSIONS
+from tracekit.formats.tables import json_cells
 from tracekit.kernels import recovery
 from tracekit.order import recovered
 from tracekit.order.program import ProgramOrder

@@ -37,6 +37,21 @@ def too_deep(text: str) -> bool:
     return False
 
 
+def quote_deep_members(record: str) -> str:
+    """Turns the members of a JSON object that nest too deeply into strings. O(characters)."""
+    parts = []
+    depth = start = copied = 0
+    for token in _BRACKETS.finditer(record):
+        step = _STEPS.get(record[token.start()], 0)
+        depth += step
+        if step > 0 and depth == 2:
+            start = token.start()
+        elif step < 0 and depth == 1 and too_deep(member := record[start : token.end()]):
+            parts += [record[copied:start], json.dumps(member)]
+            copied = token.end()
+    return "".join([*parts, record[copied:]])
+
+
 def parse_shallow(parse: Callable[[Text], Any], text: Text) -> Any:
     """Parses JSON or TOML with `parse`. Raises NestingError if the value nests too deeply."""
     try:

@@ -6,7 +6,6 @@ never continue after an unknown outcome.
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -16,6 +15,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base import exact_json
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError
@@ -24,6 +24,7 @@ from tracekit.exports.text import as_json, batches, concatenate, write_lines
 from tracekit.formats.tracing.span_table import cells
 from tracekit.history.operations import Operations, Outcome, operations_of
 from tracekit.history.sessions import READS
+from tracekit.history.spelling import settle_values
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.output import write_whole
@@ -44,6 +45,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     ------
     TracekitError: TK242 if the run has no operations.
     """
+    trace = settle_values(trace, trace.run.model)
     operations = operations_of(trace)
     if not len(operations):
         raise TracekitError(
@@ -125,7 +127,7 @@ def _step_name(name: str) -> str:
 
 def _of_json(text: str) -> str:
     try:
-        return _edn(json.loads(text))
+        return _edn(exact_json.loads(text))
     except (ValueError, RecursionError):
         return _edn(text)
 
@@ -135,7 +137,7 @@ def _edn(value: Any) -> str:
         return f"[{' '.join(map(_edn, value))}]"
     if isinstance(value, dict):
         return "{" + ", ".join(f"{_keyword(key)} {_edn(inner)}" for key, inner in value.items()) + "}"
-    return "nil" if value is None else json.dumps(value, ensure_ascii=False)
+    return "nil" if value is None else exact_json.dumps(value)
 
 
 def _left_out(trace: Trace, operations: Operations, *, split: bool) -> tuple[str, ...]:

@@ -9,9 +9,9 @@ from typing import Any, BinaryIO
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base import exact_json
 from tracekit.exports.export import Export
 from tracekit.exports.text import batches, json_objects, json_texts, write_json_lines
-from tracekit.history.canonical import json_text
 from tracekit.trace.assemble import describe
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.output import write_whole
@@ -78,8 +78,8 @@ def _is_json(column: Column) -> bool:
 
 def _is_canonical(text: str) -> bool:
     try:
-        value = json.loads(text)
-        return value is not None and json_text(value) == text
+        value = exact_json.loads(text)
+        return value is not None and exact_json.dumps(value) == text
     except (ValueError, RecursionError):
         return False
 

@@ -97,6 +97,7 @@ class Ledger(Rejects):
         self.doubtful: list[Numbers] = []
         self.messages: list[Messages] = []
         self.notes: list[str] = []
+        self._spell_rows: Callable[[Int64], pa.Array] | None = None
 
     @cached_property
     def data(self) -> bytes:
@@ -123,7 +124,14 @@ class Ledger(Rejects):
 
     def take(self, places: Int64) -> pa.Array:
         """Returns the texts of some lines or records, counting from 0."""
-        return (self._in_pieces or self.texts).take(places)
+        return self._spell_rows(places) if self._spell_rows else (self._in_pieces or self.texts).take(places)
+
+    def in_rows(self, numbers: Int64, spell: Callable[[Int64], pa.Array]) -> None:
+        """Counts the rows of a table that has no text. spell: writes some of them, counting from 0."""
+        self.unit = "row"
+        self.places = numbers
+        self.status = np.zeros(len(numbers), np.int8)
+        self._spell_rows = spell
 
     def in_records(self, lines: Int64, texts: pa.Array) -> Int64:
         """Counts records from here on, given every piece of the text with its line. Returns the records' numbers."""
@@ -159,7 +167,10 @@ class Ledger(Rejects):
 
     def line_of(self, numbers: Int64) -> Int64:
         """Returns the lines on which records start."""
-        return numbers if self.places is None else self.places[np.minimum(numbers, len(self.places)) - 1]
+        if self.places is None or self._spell_rows:
+            return numbers
+        lines: Int64 = self.places[np.minimum(numbers, len(self.places)) - 1]
+        return lines
 
     # What the reader says
 

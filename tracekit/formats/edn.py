@@ -14,6 +14,7 @@ from decimal import Decimal, InvalidOperation
 from fractions import Fraction
 from typing import Any, NamedTuple
 
+from tracekit.base import exact_json
 from tracekit.base.nesting import MAX_DEPTH
 from tracekit.history.canonical import json_text
 
@@ -179,7 +180,7 @@ def _atom(token: str) -> Any:
         if _INTEGER.fullmatch(token):
             return int(token.rstrip("N"))
         if _FLOAT.fullmatch(token):
-            return Decimal(token[:-1]) if token.endswith("M") else float(token)
+            return Decimal(token[:-1]) if token.endswith("M") else _to_float(token)
         ratio = _RATIO.fullmatch(token)
         if ratio:
             return Fraction(int(ratio[1]), int(ratio[2]))
@@ -195,14 +196,22 @@ def is_map(value: Any) -> bool:
     return isinstance(value, Tagged) and value.tag == "{"
 
 
-def to_json(value: Any) -> str:
+def _to_float(token: str) -> float:
+    """Keeps the spelling, if JSON allows it."""
+    return exact_json.Numeral(token) if re.fullmatch(exact_json.NUMBER, token) else float(token)
+
+
+def to_json(value: Any, *, exact: bool = False) -> str:
     """Returns a parsed form as canonical JSON. Sets are sorted, and keywords and symbols become strings.
+
+    exact: numbers keep their spelling.
 
     Raises
     ------
     EdnError: if two keys of a map become the same JSON key.
     """
-    return json_text(_to_plain(value))
+    write = exact_json.dumps if exact else json_text
+    return write(_to_plain(value))
 
 
 def _to_plain(value: Any) -> Any:
@@ -215,7 +224,7 @@ def _to_plain(value: Any) -> Any:
     if isinstance(value, Fraction):
         return str(value) if value.denominator != 1 else value.numerator
     if isinstance(value, Decimal):
-        near = float(value)
+        near = _to_float(str(value))
         return near if math.isfinite(near) and Decimal(repr(near)) == value else str(value)
     if isinstance(value, str):
         return value.encode("utf-8", "replace").decode()  # an escape may be half of a surrogate pair
@@ -262,4 +271,6 @@ def _write(value: Any) -> str:
         return f":{value}" if isinstance(value, Keyword) else f"{value}M" if isinstance(value, Decimal) else str(value)
     if isinstance(value, float) and not math.isfinite(value):
         return "##NaN" if math.isnan(value) else "##Inf" if value > 0 else "##-Inf"
+    if isinstance(value, exact_json.Numeral):
+        return value.text
     return "nil" if value is None else json.dumps(value)

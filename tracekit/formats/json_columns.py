@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Sequence
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -38,12 +38,19 @@ class Source(NamedTuple):
     json: as in kernels/edn.py.
     kernel: that file, interpreted or compiled.
     parse: the complete parser, for unusual values. It returns canonical JSON, or None for null, and raises ValueError.
+    exact: whether numbers keep their spelling.
     """
 
     data: bytes | bytearray
     json: int
     kernel: Kernels
-    parse: Callable[[str], str | None]
+    parse: Callable[..., str | None]
+    exact: bool = False
+
+    @property
+    def verbatim(self) -> Source:
+        """The same text for reading recorded values. `parse` must have the keyword `exact`."""
+        return self._replace(parse=partial(self.parse, exact=True), exact=True)
 
     @property
     def stack(self) -> Int64:
@@ -67,7 +74,7 @@ class Source(NamedTuple):
 
     def canonical(self, spans: Int64, as_numbers: bool) -> tuple[Int8, Int64, pa.LargeStringArray]:
         """Returns each value's kind and number, and the JSON of those that are TEXT. See the kernel. O(bytes)."""
-        return write_canonical(self.kernel, self.data, self.json, spans, as_numbers)
+        return write_canonical(self.kernel, self.data, self.json, spans, as_numbers, self.exact)
 
 
 class Part(NamedTuple):
@@ -107,7 +114,7 @@ class Part(NamedTuple):
         parsed: dict[str, tuple[int, int]] = {}
         unusual = np.flatnonzero(kind == OTHER)
         if source.json == JSON and len(unusual):  # The kernel writes objects only once their syntax has been checked.
-            is_written, written = rewrite_in_bulk(source.data, spans[unusual])
+            is_written, written = rewrite_in_bulk(source.data, spans[unusual], source.exact)
             number[unusual[is_written]] = np.arange(len(written))
             others, unusual = written.to_pylist(), unusual[~is_written]
         for row in unusual.tolist():

@@ -7,11 +7,12 @@ the same way, and leave the rest to it.
 
 from __future__ import annotations
 
+import io
 from codecs import BOM_UTF8
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain, pairwise
 from pathlib import Path
-from typing import NamedTuple
+from typing import IO, NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -83,7 +84,7 @@ class Text:
     """
 
     def __init__(self, path: Path, contents: bytes | None = None, *, is_excerpt: bool = False) -> None:
-        """contents: what to read in place of the file's own, as one piece.
+        """contents: what to read in place of the file's own.
 
         is_excerpt: the file is of a bounded size already, so pieces are needed only to share the work.
         """
@@ -111,15 +112,15 @@ class Text:
             yield piece
 
     def _blocks(self, cut: Callable[[bytes], int], may_be_too_long: bool) -> Iterator[bytes]:
-        if self._contents is not None:
+        if self._contents is None:
+            self.size, is_compressed = size_of(self.path)
+            with open_binary(self.path) as stream:
+                self._is_marked = read_block(stream, len(BOM_UTF8), self.path) == BOM_UTF8
+        else:
             self.size = len(self._contents)
-            yield self._contents
-            return
-        self.size, is_compressed = size_of(self.path)
-        with open_binary(self.path) as stream:
-            self._is_marked = read_block(stream, len(BOM_UTF8), self.path) == BOM_UTF8
+            is_compressed = may_be_too_long = False
         data, total, least = b"", 0, max(PIECE, self.size + 1 if self._at_once else 0)
-        with open_stream(self.path) as stream:
+        with self._open() as stream:
             while True:
                 wanted = max(least, len(data))  # A piece that cannot end yet doubles, so the time stays linear.
                 block = read_block(stream, wanted, self.path)
@@ -141,6 +142,9 @@ class Text:
         if data or not total:
             yield data
 
+    def _open(self) -> IO[bytes]:
+        return open_stream(self.path) if self._contents is None else io.BytesIO(self._contents)
+
     def _piece(self, number: int, line: int, raw: bytes) -> Piece:
         """Decodes the bytes as `as_utf8` decodes a whole file."""
         data = valid_utf8(raw, "replace" if self._is_marked else LATIN_1)
@@ -160,7 +164,7 @@ class Text:
 
     def _read_again(self, numbers: list[int]) -> Iterator[Piece]:
         lines = np.diff([*self._first_lines, self.lines + 1])
-        with open_stream(self.path) as stream:
+        with self._open() as stream:
             for previous, number in pairwise(chain([-1], numbers)):
                 for size in self._sizes[previous + 1 : number]:
                     stream.seek(size, 1) if stream.seekable() else read_block(stream, size, self.path)

@@ -25,6 +25,8 @@ from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bytes, Int64
+from tracekit.base.exact_json import Numeral
+from tracekit.formats.numbers import Notation, in_plain_notation, parse_decimal
 from tracekit.formats.rollovers import LEAP_YEAR, YEAR, period_of
 from tracekit.formats.values import Values, are_int64, label
 from tracekit.trace.columns import matching, numbers_of
@@ -52,6 +54,7 @@ _ISO = re.compile(
     )? \s*""",
     re.VERBOSE,
 )
+_WITH_EXPONENT = re.compile(r"^[-+]?\d+(?:\.\d*)?[eE][-+]?\d{1,3}(?!\d)")
 _DURATION = re.compile(r"([0-9.]+)\s*(ns|us|µs|μs|ms|s|m|h)")
 _LAST_DIGITS = re.compile(r"\d(?:[.,](\d+))?\s*(ns|us|µs|μs|ms|s|m|h)?(?: ?(?:Z|UTC|GMT|[+-]\d\d:?\d\d.*))?$")
 _ZONE = r"[T ]\d[\d:.,]* ?(?:Z|UTC|GMT|[+-][\d:]+)(?:\s|$)"
@@ -77,23 +80,24 @@ def nanoseconds(values: Values, unit: str, zone: int | None = None) -> pa.Array:
     return pa.array([_convert(item, unit) for item in values.items], pa.int64()) if times is None else times
 
 
-def as_typed(values: Values, decimal_comma: bool) -> Values:
-    """Returns a column of times without ``n/a``, and with decimal points.
-
-    decimal_comma: whether ``1,500`` certainly has one. Otherwise it takes a value like ``1,5`` to show that.
-    """
-    if not values.is_text or not matching(values.distinct, r"^[^\d]|^\d+,\d+ ?\pL*$").any():
+def as_typed(values: Values, notation: Notation | None) -> Values:
+    """Returns a column of times without ``n/a``. If a notation is given, its numbers are rewritten plainly."""
+    if not values.is_text or not (notation or matching(values.distinct, r"^[^\d]").any()):
         return values
-    times = values.distinct.take(pa.array(values.codes, mask=~values.present))
+    times = values.texts()
     times = pc.if_else(pc.match_substring_regex(times, NO_TIME), None, times)
-    if decimal_comma or matching(values.distinct, r"^(?:(?:0|\d{4,}),\d+|\d+,(?:\d\d?|\d{4,})) ?\pL*$").any():
-        times = pc.replace_substring_regex(times, r"^(\d+),(\d+ ?\pL*)$", r"\1.\2")
-    return Values.of_texts(times)
+    return Values.of_texts(in_plain_notation(times, notation) if notation else times)
+
+
+def without_exponent(text: str) -> str:
+    """Writes a number such as ``8.1e-05`` with all its digits, and returns any other string unchanged."""
+    return _WITH_EXPONENT.sub(lambda number: format(Decimal(number[0]), "f"), text)
 
 
 def resolution(values: Values, unit: str) -> int:
     """Returns the precision of a column in ns, judged by the longest fraction among its first thousand values."""
-    endings = (_LAST_DIGITS.search(text[-MAX_LENGTH:]) for text in Values(values.codes, values.distinct[:1000]).labels)
+    texts = Values(values.codes, values.distinct[:1000]).labels
+    endings = (_LAST_DIGITS.search(without_exponent(text[-MAX_LENGTH:])) for text in texts)
     last_field = 60 * 10**9 if "%M" in unit and "%S" not in unit else 10**9
     sizes = (
         (SUFFIXES.get(ending[2]) or UNITS.get(unit) or last_field, ending[1] or "") for ending in endings if ending
@@ -284,8 +288,10 @@ def _scale_column(distinct: pa.Array | list[Any], factor: int) -> pa.Array | Non
 def _convert(item: Any, unit: str) -> int | None:
     """Converts a duration, a number or a time in a ``strptime`` format. Returns None for anything else."""
     try:
-        is_number = isinstance(item, float) and UNITS.get(unit)
-        time = scale(item, unit) if is_number else _parse(label(item).strip(), unit)
+        if type(item) is float and UNITS.get(unit):
+            time: int | None = scale(item, unit)
+        else:
+            time = _parse(item.text if isinstance(item, Numeral) else label(item).strip(), unit)
     except (ValueError, ArithmeticError, re.error):  # strptime compiles its format to a regular expression
         return None
     return time if time is not None and are_int64([time]) else None
@@ -294,13 +300,14 @@ def _convert(item: Any, unit: str) -> int | None:
 def _parse(text: str, unit: str) -> int | None:
     if len(text) > MAX_LENGTH:
         return None
+    text = without_exponent(text)
     if (parts := _DURATION.findall(text)) and re.fullmatch(r"(?:[0-9.]+\s*[a-zµμ]+\s*)+", text):
         return int(sum(Decimal(number) * SUFFIXES[suffix] for number, suffix in parts[:9]))
     if unit == "iso":
         return None
     if unit in UNITS:
-        number = Decimal(text) * UNITS[unit]
-        return int(number.to_integral_value()) if abs(number) < 2**64 else None  # 1e999999 has too many digits
+        number = parse_decimal(text)
+        return None if number is None else int((number * UNITS[unit]).to_integral_value())
     time = _in_some_year(text, unit) if period_of(unit) == YEAR else datetime.strptime(text, unit)
     return ((time if time.tzinfo else time.replace(tzinfo=UTC)) - _EPOCH) // timedelta(microseconds=1) * 1000
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import math
 import re
 from collections.abc import Callable, Collection, Sequence
 from functools import cached_property
@@ -16,19 +15,19 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from numpy.typing import NDArray
 
+from tracekit.base import exact_json
 from tracekit.base.arrays import Bool
+from tracekit.base.exact_json import EXACT, UNUSUAL_NUMBER, whole
 from tracekit.base.immutable import immutable
 from tracekit.base.nesting import MAX_DEPTH, too_deep
 from tracekit.history.canonical import json_text
-from tracekit.trace.columns import Column, from_arrow, numbers_of
+from tracekit.trace.columns import Column, from_arrow, matching, numbers_of
 
 Codes = NDArray[np.int32]
 
-EXACT = 2**53
-"""A float64 holds every integer below this exactly."""
 SAMPLE = 200
 LONG = 1 << 16
-_NOT_FOR_ORJSON = re.compile(r"[0-9]{20}|[0-9][.eE]|NaN|Infinity")
+_NOT_FOR_ORJSON = re.compile(r"[0-9]{20}|-[0-9]{19}|[0-9][.eE]|NaN|Infinity")
 
 
 @immutable
@@ -66,20 +65,26 @@ class Values:
         """
         if not _mostly_distinct(texts := _combine_chunks(texts)):
             return cls.of_texts(texts)
-        present = numbers_of(texts.is_valid())
-        codes = np.where(present, np.cumsum(present, dtype=np.int32) - 1, -1).astype(np.int32, copy=False)
-        return cls(codes, texts.drop_null().cast(pa.string()))
+        return cls(_count_present(texts), texts.drop_null().cast(pa.string()))
 
     @classmethod
-    def of_json(cls, texts: pa.Array | pa.ChunkedArray, bulk: bool = False) -> Values:
-        """Builds a column by parsing JSON strings. Nulls and ``null`` are absent. bulk: see `of_bulk`."""
-        if len(set(texts[:SAMPLE].to_pylist())) > SAMPLE // 2:
-            numbers = _numbers(_combine_chunks(texts))  # mostly distinct, like times, so a dictionary would not pay
-            if numbers is not None:
-                present = numbers_of(numbers.is_valid())
-                return cls(np.where(present, np.arange(len(numbers)), -1).astype(np.int32), numbers.fill_null(0))
+    def of_numbers(cls, numbers: pa.Array) -> Values:
+        """Builds a column from int64 or float64. If most differ, as times do, equal ones may get different codes."""
+        if not _varies(numbers):
+            encoded = numbers.dictionary_encode()
+            return cls(numbers_of(encoded.indices.fill_null(-1)), encoded.dictionary)
+        return cls(_count_present(numbers), numbers.drop_null())
+
+    @classmethod
+    def of_json(cls, texts: pa.Array | pa.ChunkedArray, bulk: bool = False, *, exact: bool = False) -> Values:
+        """Builds a column by parsing JSON. Nulls and ``null`` are absent. bulk: see `of_bulk`. exact: see `parse`."""
+        numbers = _numbers(_combine_chunks(texts)) if _varies(texts) else None
+        if numbers is not None and (numbers.type == pa.int64() or not exact):
+            return cls.of_numbers(numbers)
         strings = cls.of_bulk(texts) if bulk else cls.of_texts(texts)
         strings = strings.only(~strings.among(("null",)))
+        if exact and matching(strings.distinct, UNUSUAL_NUMBER).any():
+            return strings.map(lambda text: text if too_deep(text) else exact_json.loads(text))
         parsed = _parse_all(strings.distinct)
         if isinstance(parsed, list):
             return cls.of(strings.codes, parsed)
@@ -207,38 +212,41 @@ def label(value: Any) -> str:
     return value if isinstance(value, str) else str(value) if type(value) is int else json_text(value)
 
 
-def whole(number: float) -> int | float:
-    """Converts a whole float to an integer, because 1 and 1.0 are the same number."""
-    return int(number) if number.is_integer() and abs(number) < EXACT else number
-
-
 def are_int64(numbers: Collection[int]) -> bool:
     """Whether all the numbers fit in an int64."""
     return not numbers or (min(numbers) >= -(2**63) and max(numbers) < 2**63)
 
 
-def parse(text: str) -> Any:
-    """Parses JSON, keeping integers of any size exact. Raises ValueError if it is invalid or nested too deeply."""
+def parse(text: str, *, exact: bool = False) -> Any:
+    """Parses JSON with integers of any size. Raises ValueError if it is invalid or nested too deeply.
+
+    exact: other numbers keep their spelling. Otherwise 1.0 is 1.
+    """
     if too_deep(text):
         raise ValueError(f"nested deeper than {MAX_DEPTH}")
-    return json.loads(text, parse_float=_parse_float, parse_constant=str)
-
-
-def number_or_text(text: str) -> Any:
-    """Parses a plainly written number, and returns any other string unchanged: ``007`` and ``1e5`` may be names."""
-    return parse(text) if re.fullmatch(r"-?(0|[1-9][0-9]{0,999})(\.[0-9]+)?", text) else text
-
-
-def integers(texts: pa.Array) -> pa.Array | None:
-    """Converts strings to int64, or returns None unless all of them are integers that certainly fit."""
-    if not pc.all(pc.match_substring_regex(texts, r"^(0|-?[1-9][0-9]{0,17})$"), min_count=0).as_py():
-        return None
-    return texts.cast(pa.int64())
+    return exact_json.loads(text) if exact else _DECODER.decode(text)
 
 
 def _parse_float(text: str) -> int | float | str:
+    """Keeps the digits of a huge number, such as a time in ns that ends in ``.0``."""
     number = float(text)
-    return whole(number) if math.isfinite(number) else text
+    return whole(number) if abs(number) < EXACT else exact_json.parse_fraction(text)
+
+
+_DECODER = json.JSONDecoder(parse_float=_parse_float, parse_constant=str)
+
+
+def _varies(cells: pa.Array | pa.ChunkedArray) -> bool:
+    """Whether most of the first cells differ."""
+    return len(set(cells[:SAMPLE].to_pylist())) > SAMPLE // 2
+
+
+def _count_present(cells: pa.Array) -> Codes:
+    """Numbers the cells that are not null. The others get -1."""
+    if not cells.null_count:
+        return np.arange(len(cells), dtype=np.int32)
+    present = numbers_of(cells.is_valid())
+    return np.where(present, np.cumsum(present, dtype=np.int32) - 1, -1).astype(np.int32, copy=False)
 
 
 def _mostly_distinct(texts: pa.Array) -> bool:
@@ -291,6 +299,6 @@ def _parse_all(distinct: pa.StringArray) -> Any:
     try:
         joined = f"[{','.join(texts)}]"
         plain = not pc.any(pc.match_substring_regex(distinct, _NOT_FOR_ORJSON.pattern)).as_py()
-        return orjson.loads(joined) if plain else json.loads(joined, parse_float=_parse_float, parse_constant=str)
+        return orjson.loads(joined) if plain else _DECODER.decode(joined)
     except (ValueError, RecursionError):
         return [text if too_deep(text) else parse(text) for text in texts]

@@ -16,9 +16,10 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int8, Int64
+from tracekit.base.exact_json import UNUSUAL_NUMBER, Numeral, replace_floats, whole
 from tracekit.kernels import edn, json_values
 from tracekit.kernels.engine import COMPILE_FROM, Kernels, kernels
-from tracekit.trace.columns import Column, matching
+from tracekit.trace.columns import AnyColumn, Column, matching
 
 PLAIN = r'^([\[\],\d]|-[1-9]|true|false|null|"[^"\\]*")*$'
 """Matches strings that are canonical, if they are JSON at all: lists of integers and of strings without escapes."""
@@ -26,8 +27,30 @@ PLAIN = r'^([\[\],\d]|-[1-9]|true|false|null|"[^"\\]*")*$'
 BYTES_PER_STEP = 4
 """Scanning this many bytes costs about as much as one event does in other kernels."""
 
-EXACT = 2**53
-"""Below this, a float with an integer value represents exactly one integer."""
+SCAN = 1 << 18
+"""Bytes that are searched at once. Their temporary arrays stay in the processor's cache."""
+
+
+def has_unusual_numbers(column: Column | None) -> bool:
+    """Whether a column of JSON may have a number that is not spelled canonically. O(bytes)."""
+    if column is None or column.texts is None:
+        return False
+    data = np.frombuffer(column.texts.buffers()[2] or b"", np.uint8)
+    for start in range(0, len(data), SCAN):
+        block = data[start : start + SCAN + 1]
+        is_mark = (block[1:] == ord(".")) | (block[1:] | 32 == ord("e"))
+        if is_mark.any() and (is_mark & (block[:-1] - ord("0") < 10)).any():
+            return bool(matching(column.texts, UNUSUAL_NUMBER).any())
+    return False
+
+
+def value_columns(value: AnyColumn, *, as_integers: bool = False) -> Mapping[str, AnyColumn]:
+    """Returns the columns of a trace for the values that a reader has parsed. See `tracekit.trace.whole_numbers`."""
+    if not isinstance(value, Column) or not has_unusual_numbers(value):
+        return {"value": value}
+    from tracekit.trace.whole_numbers import set_spelling_aside
+
+    return set_spelling_aside(value, as_integers=as_integers)
 
 
 def canonical(column: Column) -> Column:
@@ -60,7 +83,7 @@ def _bytes_of(texts: pa.Array) -> tuple[bytes, Int64]:
     return data.to_pybytes() if data else b"", np.stack([bounds[:-1], bounds[1:]], axis=1)
 
 
-def rewrite_in_bulk(data: bytes | bytearray, spans: Int64) -> tuple[Bool, pa.LargeStringArray]:
+def rewrite_in_bulk(data: bytes | bytearray, spans: Int64, exact: bool = False) -> tuple[Bool, pa.LargeStringArray]:
     """Converts the byte ranges that hold a valid list or object with nothing unusual in it. O(bytes).
 
     Returns which ranges were converted, and their canonical JSON. A few are not worth it, and are all left out.
@@ -76,13 +99,13 @@ def rewrite_in_bulk(data: bytes | bytearray, spans: Int64) -> tuple[Bool, pa.Lar
     )
     kernels("json_values", work).elements(data, spans, np.empty(edn.MAX_DEPTH, np.int64), 0, counts, types, cells)
     nested = np.flatnonzero((types == json_values.LIST) | (types == json_values.OBJECT))
-    kind, _, texts = write_canonical(kernels("edn", work), data, edn.VALID_JSON, cells[nested, :2].copy(), False)
+    kind, _, texts = write_canonical(kernels("edn", work), data, edn.VALID_JSON, cells[nested, :2].copy(), False, exact)
     is_written[nested[kind == edn.TEXT]] = True
     return is_written, texts
 
 
 def write_canonical(
-    kernel: Kernels, data: bytes | bytearray, syntax: int, spans: Int64, as_numbers: bool
+    kernel: Kernels, data: bytes | bytearray, syntax: int, spans: Int64, as_numbers: bool, exact: bool
 ) -> tuple[Int8, Int64, pa.LargeStringArray]:
     """Calls ``canonical`` of kernels/edn.py. Returns each value's kind and number, and the JSON of each TEXT."""
     sizes = spans[:, 1] - spans[:, 0]
@@ -91,7 +114,9 @@ def write_canonical(
     kind, number, ends = np.empty(len(spans), np.int8), sizes, np.empty(len(spans) + 1, np.int64)
     ends[0] = 0
     stack = np.empty(edn.MAX_DEPTH, np.int64)
-    count = kernel.canonical(data, syntax, spans, int(as_numbers), kind, number, out, ends[1:], stack, marks)
+    count = kernel.canonical(
+        data, syntax, spans, int(as_numbers), int(exact), kind, number, out, ends[1:], stack, marks
+    )
     return kind, number, pa.LargeStringArray.from_buffers(count, pa.py_buffer(ends), pa.py_buffer(out))
 
 
@@ -100,19 +125,10 @@ def json_text(value: Any) -> str:
     if type(value) is int:
         return str(value)
     text = _ENCODER.encode(value)
-    return _ENCODER.encode(_with_integers(value)) if ".0" in text or "e+" in text else text
+    return _ENCODER.encode(replace_floats(value, whole)) if ".0" in text or "e+" in text else text
 
 
 _ENCODER = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_ascii=False, allow_nan=False)
-
-
-def _with_integers(value: Any) -> Any:
-    """Replaces the floats that stand for exactly one integer by that integer."""
-    if isinstance(value, dict):
-        return {key: _with_integers(item) for key, item in value.items()}
-    if isinstance(value, list | tuple):
-        return [_with_integers(item) for item in value]
-    return int(value) if isinstance(value, float) and value.is_integer() and abs(value) < EXACT else value
 
 
 def plain(value: Any) -> Any:
@@ -129,6 +145,8 @@ def plain(value: Any) -> Any:
     if isinstance(value, str | bytes | bytearray):
         data = value.encode("utf-8", "backslashreplace") if isinstance(value, str) else value
         return data.decode("utf-8", "backslashreplace")
+    if isinstance(value, Decimal) and value.is_finite() and value not in (int(value), Decimal(repr(float(value)))):
+        return Numeral(format(value, "f").rstrip("0"))  # A float would round it.
     if isinstance(value, int | float | Decimal):
         return str(value) if not math.isfinite(value) else int(value) if value == int(value) else float(value)
     if isinstance(value, UUID | date):
@@ -152,9 +170,4 @@ def _rewrite(text: str) -> str:
     return again
 
 
-def _number(text: str) -> int | float:
-    number = float(text)
-    return int(number) if number.is_integer() and abs(number) < EXACT else number
-
-
-_DECODER = json.JSONDecoder(parse_float=_number)
+_DECODER = json.JSONDecoder(parse_float=lambda text: whole(float(text)))

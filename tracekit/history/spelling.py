@@ -1,4 +1,4 @@
-"""Gives the calls of the built-in models one spelling, since logs write ``GET``, ``Get`` and ``get``."""
+"""Gives calls and values one spelling, since logs write ``GET`` and ``get``, or ``1.0`` and ``1``."""
 
 from __future__ import annotations
 
@@ -8,10 +8,30 @@ from dataclasses import replace
 import numpy as np
 import pyarrow as pa
 
+from tracekit.history.canonical import has_unusual_numbers
 from tracekit.history.models import MODELS, Model
 from tracekit.history.models.jepsen import workload_named
-from tracekit.trace.columns import matching
-from tracekit.trace.trace import Trace
+from tracekit.trace.columns import ListColumn, matching
+from tracekit.trace.trace import VALUE_SPELLING, Trace
+
+NUMERIC_MODELS = ("bank", "counter", "monotonic", "priority-queue")
+
+
+def _is_users_own(model: str | Model | None) -> bool:
+    if isinstance(model, Model):
+        return True
+    return bool(model and model.partition(":")[0] not in MODELS and not workload_named(model))
+
+
+def settle_values(trace: Trace, model: str | Model | None) -> Trace:
+    """Spells the numbers in values alike if they are the same value. A model of the user's own always gets numbers."""
+    steps = trace.columns.get("txn")
+    members = steps.items if isinstance(steps, ListColumn) and isinstance(steps.items, dict) else {}
+    if VALUE_SPELLING not in trace and not any(map(has_unusual_numbers, (trace.get("value"), members.get("value")))):
+        return trace
+    from tracekit.history.numerals import settle_numerals
+
+    return settle_numerals(trace, are_numbers=_is_users_own(model) or str(model).startswith(NUMERIC_MODELS))
 
 
 def fold_call_names(trace: Trace, model: str | Model | None) -> Trace:
@@ -19,7 +39,7 @@ def fold_call_names(trace: Trace, model: str | Model | None) -> Trace:
     f = trace.get("f")
     if f is None or f.texts is None or not matching(f.texts, "[A-Z]").any():
         return trace
-    if isinstance(model, Model) or (model and model.partition(":")[0] not in MODELS and not workload_named(model)):
+    if _is_users_own(model):
         return trace
     known = {"txn", *(name for builtin in MODELS.values() for name in builtin.functions or ())}
     names = [name.lower() if name.lower() in known else name for name in f.texts.to_pylist()]

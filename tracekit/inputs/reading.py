@@ -18,7 +18,6 @@ from tracekit.inputs.readers import (
     is_mapping,
     mapping_in,
     read_log,
-    read_mapped,
     recorded_fields,
     skipped_rows,
     try_each,
@@ -120,10 +119,11 @@ def _is_native(file: Path, format: str | None) -> bool:
 
 def read_rows(path: Path, table: pa.Table, format: str | None) -> list[Trace]:
     """Reads a table whose columns are not the schema's. A mapping for CSV fits it as well as one for JSON Lines."""
+    if mapping := _mapping_for_columns(path, format):
+        from tracekit.mappings.mapped import read_with
+
+        return [read_with(path, replace(mapping, layout=replace(mapping.layout, kind="jsonl")), table)]
     log = as_json_lines(path, table)
-    if format and is_mapping(format) and (mapping := mapping_in(format)).layout.kind == "csv":
-        traces = read_mapped(log, replace(mapping, layout=replace(mapping.layout, kind="jsonl")))
-        return [with_origin(trace, log) for trace in traces]
     try:
         return [with_origin(trace, log) for trace in read_log(log, format)]
     except TracekitError as error:
@@ -135,6 +135,13 @@ def read_rows(path: Path, table: pa.Table, format: str | None) -> list[Trace]:
             want="columns process and kind (tracekit explain trace-format), or a mapping that provides them",
             help="tracekit explain mapping shows how to write one",
         ) from None  # fmt: skip
+
+
+def _mapping_for_columns(path, format):
+    mapping = mapping_in(format) if format and is_mapping(format) else None
+    if path in getattr(format, "drafts", ()):
+        mapping = format.drafts[path].mapping
+    return mapping if mapping and mapping.layout.kind in ("csv", "jsonl") else None
 
 
 def read_span_files(files: Sequence[Path], formats: Sequence[str]) -> list[Trace]:

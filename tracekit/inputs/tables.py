@@ -166,31 +166,9 @@ def without_false_order(trace: Trace, file: Path) -> Trace:
 
 def as_json_lines(path: Path, table: pa.Table) -> MemoryPath:
     """Returns a table as a file with one object for each row."""
-    from tracekit.mappings.rows import json_objects
+    from tracekit.formats.tables.arrow_table import json_objects, require_rows
 
-    if not table.num_rows or not table.num_columns:
-        raise TracekitError("TK201", "the table is empty", at=str(path), want="a row for each event or operation")
-    columns = [_for_json(plain(column.combine_chunks())) for column in table.columns]
+    require_rows(table, str(path))
     lines = np.arange(1, len(table) + 1)
     origin = Origin(path.name, [path.name], np.zeros(len(table), np.int64), lines, unit="row")
-    return MemoryPath.of_file(path, joined_lines(json_objects(table.column_names, columns, str(path))), origin)
-
-
-def _for_json(array: pa.Array) -> pa.Array:
-    """Spells times with all their digits, which DuckDB would round, and removes what JSON cannot say."""
-    import pyarrow.compute as pc
-
-    kind = array.type
-    if pa.types.is_timestamp(kind):
-        texts = pc.replace_substring(array.cast(pa.timestamp(kind.unit)).cast(pa.string()), " ", "T")
-        return pc.binary_join_element_wise(texts, "Z" if kind.tz else "", "")
-    if pa.types.is_duration(kind):
-        return pc.binary_join_element_wise(array.cast(pa.int64()).cast(pa.string()), kind.unit, "")
-    if pa.types.is_floating(kind):
-        numbers = array.cast(pa.float64())
-        numbers = pc.if_else(pc.is_finite(numbers), numbers, None)
-        try:
-            return numbers.cast(pa.int64())  # pandas turns integers with gaps into floats
-        except pa.ArrowInvalid:
-            return numbers
-    return array
+    return MemoryPath.of_file(path, joined_lines(json_objects(table, str(path))), origin)

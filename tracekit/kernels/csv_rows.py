@@ -1,4 +1,4 @@
-"""Finds the rows of a CSV text as Arrow's parser does, which does not say on which lines they are."""
+"""What Arrow's CSV parser cannot do: say on which lines the rows are, and remove the spaces around cells."""
 
 from __future__ import annotations
 
@@ -10,11 +10,12 @@ Array = Any
 
 
 @kernel
-def rows(text: Array, start: int, delimiter: int, lines_out: Array) -> tuple[int, int]:
+def rows(text: Array, start: int, delimiter: int, padded: int, lines_out: Array) -> tuple[int, int]:
     """Returns the number of rows from `start` on, and the offset after the last line feed outside quotes, or 0.
 
     A row ends at a line feed or a carriage return, and is never empty. A quotation mark opens a cell only at its start.
 
+    padded: whether spaces may come before that mark.
     lines_out: int64, shape (m, 2): the first and the last line of as many rows as fit, counting from 0 at `start`.
     """
     count, line, cut, quoted, closed = 0, 0, 0, False, -1
@@ -22,7 +23,10 @@ def rows(text: Array, start: int, delimiter: int, lines_out: Array) -> tuple[int
     for i in range(max(start, 0), len(text)):
         c = text[i]
         if c == 34:
-            opens = i == begin or i == closed or text[i - 1] == delimiter  # Two marks in a cell stand for one.
+            cell = i
+            while padded and cell > begin and is_padding(text[cell - 1], delimiter):
+                cell -= 1
+            opens = cell == begin or i == closed or text[cell - 1] == delimiter  # Two marks in a cell stand for one.
             quoted, closed = opens and not quoted, (i + 1 if quoted else -1)
         elif c <= 13 and (c == 10 or c == 13):
             line += int(c == 10)
@@ -40,3 +44,38 @@ def add_row(lines_out: Array, count: int, first: int, last: int) -> int:
     if count < len(lines_out):
         lines_out[count, 0], lines_out[count, 1] = first, last
     return count + 1
+
+
+@kernel
+def is_padding(c: int, delimiter: int) -> bool:
+    """Whether a byte is a space or a tab that does not separate cells."""
+    return (c == 32 or c == 9) and c != delimiter
+
+
+@kernel
+def remove_padding(text: Array, delimiter: int, out: Array) -> int:
+    """Copies rows without the spaces around their cells. Those inside quotes stay. Returns the size of the copy."""
+    size = 0
+    content_end = 0  # The size without the spaces that may turn out to end the cell.
+    closed = -1
+    quoted = False
+    at_start = True
+    for i in range(len(text)):
+        c = text[i]
+        if not quoted and is_padding(c, delimiter):
+            if not at_start:
+                out[size] = c
+                size += 1
+            continue
+        if c == 34 and quoted:
+            quoted = False
+            closed = i + 1
+        elif c == 34:
+            quoted = at_start or i == closed
+        at_start = not quoted and (c == delimiter or c == 10 or c == 13)
+        if at_start:
+            size = content_end
+        out[size] = c
+        size += 1
+        content_end = size
+    return content_end

@@ -543,7 +543,9 @@ def sort_members(out: Array, o: int, marks: Array, first: int, last: int, by_key
 
 
 @kernel
-def write_value(text: Array, start: int, end: int, json: int, out: Array, o: int, stack: Array, marks: Array) -> int:
+def write_value(
+    text: Array, start: int, end: int, json: int, exact: int, out: Array, o: int, stack: Array, marks: Array
+) -> int:
     """Writes one value as canonical JSON at offset `o`. Returns the new offset, or -1 if it is unusual.
 
     Vectors of plain atoms may be sloppy about brackets and separators. Anything richer must be well-formed.
@@ -596,7 +598,10 @@ def write_value(text: Array, start: int, end: int, json: int, out: Array, o: int
         elif written < 0 and c == 34:
             written = write_escaped(text, i, stop, json, is_key, out, o)
         elif written < 0 and not is_key:
-            written = write_fraction(text, i, stop, depth > 0, out, o)  # On its own, a whole one is an INTEGER.
+            may_be_whole = depth > 0 or exact > 0  # Otherwise a whole one is an INTEGER.
+            written = write_fraction(text, i, stop, may_be_whole, out, o)
+            if exact and written >= 0:
+                written = write(text, i, stop, out, o)
         if written < 0 or (is_key and out[o] != 34):
             return -1
         o, i, comma = written, stop, True
@@ -608,6 +613,7 @@ def canonical(
     json: int,
     spans: Array,
     as_numbers: int,
+    exact: int,
     kind_out: Array,
     number_out: Array,
     bytes_out: Array,
@@ -621,6 +627,7 @@ def canonical(
     ----------
     spans: int64, shape (n, 2): the start and end of each value, which is one whole form. A negative start means NULL.
     as_numbers: whether integers are INTEGER and not TEXT.
+    exact: whether fractions keep their spelling.
     kind_out: int8, shape (n,): NULL, INTEGER, TEXT or OTHER.
     number_out: int64, shape (n,): the value of each INTEGER, and else 0.
     bytes_out: uint8, with three bytes for each byte of input, as many again for the longest value, and 8 more.
@@ -641,7 +648,7 @@ def canonical(
                 continue
             if word(text, start, end, json) == 1:
                 continue
-            written = write_value(text, start, end, json, bytes_out, o, stack, marks)
+            written = write_value(text, start, end, json, exact, bytes_out, o, stack, marks)
         kind_out[row] = OTHER if written < 0 else TEXT
         if written >= 0:
             o = ends_out[texts] = written

@@ -11,16 +11,16 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 import numpy as np
-import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
 from tracekit.base.words import listed
+from tracekit.formats.tables.table import Table
 from tracekit.formats.text import Rejects
 from tracekit.formats.values import Values
 from tracekit.history.sessions import READS
 from tracekit.mappings.guessing import Guesses
-from tracekit.mappings.rows import Table
-from tracekit.trace.columns import numbers_of
+from tracekit.mappings.rows import skip_rows
+from tracekit.trace.columns import matching
 from tracekit.trace.guesses import Alternative
 from tracekit.trace.schema import KINDS
 
@@ -224,14 +224,12 @@ class Blanks:
         """Returns those of the rows whose line has a match."""
         says = np.zeros(len(rows), np.bool_)
         if rows.any():
-            says[rows] = numbers_of(pc.match_substring_regex(self.table.texts.filter(rows), f"(?i){expression}"))
+            says[rows] = matching(self.table.texts_at(np.flatnonzero(rows)), f"(?i){expression}")
         return says
 
     def _reject(self, rows: Bool, reason: str, field: str | None = None) -> Bool:
         """Records rows, or one field of them, as not understood. Returns the rows."""
-        places = np.flatnonzero(rows)
-        texts = self.table.texts
-        self.rejects.add_many(self.table.lines[places].tolist(), reason, lambda k: texts[int(places[k])].as_py(), field)
+        skip_rows(self.table, rows, self.rejects, reason, field)
         return rows
 
     def _place(self, rows: Bool) -> str:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import re
 
-import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
 from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.tables.table import Table
 from tracekit.formats.text import DAMAGED, GARBAGE, Rejects
-from tracekit.mappings.rows import Table
+from tracekit.mappings.rows import keep_rows
 from tracekit.trace.columns import numbers_of
 
 _UP_TO_TIME = re.compile(r".{0,40}?\d\d:\d\d:\d\d")
@@ -28,10 +28,10 @@ def are_damaged(lines: pa.Array) -> Bool:
 
 def without_damaged(table: Table, rejects: Rejects, excerpt: Excerpt) -> Table:
     """Skips the rows whose lines are damaged."""
+    if not table.has_lines:
+        return table
     damaged = are_damaged(table.texts)
     is_usual = 2 * excerpt.tally("damaged", table.lines[damaged]) > excerpt.tally("rows", table.lines)
     if not damaged.any() or is_usual:  # then it is how the log is written
         return table
-    rows = np.flatnonzero(damaged)
-    rejects.add_many(table.lines[rows].tolist(), DAMAGED, lambda k: table.texts[int(rows[k])].as_py())
-    return table.take(np.flatnonzero(~damaged))
+    return keep_rows(table, ~damaged, rejects, DAMAGED)

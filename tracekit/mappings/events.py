@@ -15,11 +15,11 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
 from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.tables.table import Table
 from tracekit.formats.text import Rejects
 from tracekit.formats.values import Codes, Values
 from tracekit.history.sessions import READS
 from tracekit.mappings.guessing import Guesses
-from tracekit.mappings.rows import Table
 from tracekit.mappings.statements import transactions
 from tracekit.mappings.timing import as_values, numbers
 from tracekit.trace.columns import numbers_of
@@ -150,9 +150,7 @@ def _one_after_another(
             "a process makes several calls at once", "nothing shows that a process is a single client",
             "sequential = false", sequential=False,
         )  # fmt: skip
-        is_doubtful = (
-            mapping.drafted and not any(map(CLIENT.search, names)) and not THREAD.search(table.texts[0].as_py())
-        )
+        is_doubtful = mapping.drafted and not any(map(CLIENT.search, names)) and not THREAD.search(table.text(0))
         chosen = "a process's calls are sequential if they overlap only because their times are rounded"
         guesses.add(chosen, "assumed", "sequential = true", *([other] if is_doubtful else []))
     earlier, later = rows[:-1][small], rows[1:][small]
@@ -183,7 +181,7 @@ def _without_copies(rows: Int64, times: Int64, table: Table) -> tuple[Int64, Int
     """
     is_copy, tied = np.zeros(len(rows), np.bool_), np.flatnonzero(times[rows[1:]] == times[rows[:-1]])
     if len(tied):
-        is_copy[tied + 1] = numbers_of(pc.equal(table.texts.take(rows[tied]), table.texts.take(rows[tied + 1])))
+        is_copy[tied + 1] = numbers_of(pc.equal(table.texts_at(rows[tied]), table.texts_at(rows[tied + 1])))
     distinct = rows[~is_copy]
     return distinct, rows[is_copy], distinct[np.cumsum(~is_copy)[is_copy] - 1]
 
@@ -197,9 +195,7 @@ def _calls(columns: Mapping[str, Values], table: Table, rejects: Rejects) -> Eve
     """Returns the invocations and completions of operations that have a start."""
     start, end, answer = columns["start"], columns["end"], columns.get("answer")
     lost = np.flatnonzero(~start.present)
-    rejects.add_many(
-        table.lines[lost].tolist(), "the operation has no start", lambda k: table.texts[int(lost[k])].as_py()
-    )
+    rejects.add_many(table.lines[lost].tolist(), "the operation has no start", lambda k: table.text(int(lost[k])))
     begun, ended = np.flatnonzero(start.present), np.flatnonzero(start.present & end.present)
     rows = np.concatenate([begun, ended])
     completion = np.arange(len(rows)) >= len(begun)

@@ -17,10 +17,15 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from numpy.typing import NDArray
 
+from tracekit.base import exact_json
 from tracekit.base.arrays import order_by
+from tracekit.base.exact_json import Numeral, whole
 from tracekit.errors import ErrorKind, TracekitError, nearest
 from tracekit.formats.accounting import USED, Ledger
 from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.numbers import parse_float, parse_integer, parse_integers, without_separators
+from tracekit.formats.tables.cells import as_appended_values, as_names, as_values
+from tracekit.formats.tables.table import Needs, Table
 from tracekit.formats.tallies import CARRIED, Tally
 from tracekit.formats.text import (
     Rejects,
@@ -32,10 +37,10 @@ from tracekit.formats.text import (
     strip_colours,
     wrong_format,
 )
-from tracekit.formats.times import as_typed, nanoseconds, resolution, zones_of
-from tracekit.formats.values import Values, are_int64, integers, label, number_or_text, parse, whole
+from tracekit.formats.times import UNITS, as_typed, nanoseconds, resolution, zones_of
+from tracekit.formats.values import Values, are_int64, label, parse
 from tracekit.formats.vector_clocks import Clocks, order_by_clocks, parse_clock
-from tracekit.history.canonical import json_text
+from tracekit.history.canonical import json_text, value_columns
 from tracekit.mappings.blanks import Blanks, Presence
 from tracekit.mappings.channels import LISTED, channel_contents, complete_channels
 from tracekit.mappings.damage import without_damaged
@@ -43,10 +48,10 @@ from tracekit.mappings.events import Events, operations_as_events
 from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.mapping import MappingFile, Source, at, braces, load_mapping
 from tracekit.mappings.patterns import Pattern
-from tracekit.mappings.rows import PAIRS, Table, read_table
+from tracekit.mappings.rows import PAIRS, read_table
 from tracekit.mappings.runner_headers import Header, strip_headers
 from tracekit.mappings.templates import UNFITTED
-from tracekit.mappings.timing import INSTANTS, Timeline, guess_unit
+from tracekit.mappings.timing import INSTANTS, Timeline, guess_unit, written_times
 from tracekit.mappings.unmapped import close_account, keep_understood, only_calls, require_events
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, matching, numbers_of
@@ -59,6 +64,7 @@ from tracekit.vocabulary import domain_fields
 
 TIMES = ("time_ns", "true_time_ns")
 TIME_TARGETS = (*TIMES, "start", "end", "duration")
+VALUE_TARGETS = ("value", "argument", "answer")
 SHOWN = 6
 OP_NAME = "tracekit.op"
 """In the trace of an excerpt, the strings that `op` numbers. The numbers are valid only in that excerpt."""
@@ -77,17 +83,19 @@ def read_mapped(path: Path, mapping_path: Path) -> list[Trace]:
     return [read_with(path, load_mapping(mapping_path))]
 
 
-def read_with(path: Path, mapping: MappingFile, data: bytes | None = None, excerpt: Excerpt | None = None) -> Trace:
+def read_with(
+    path: Path, mapping: MappingFile, data: bytes | pa.Table | None = None, excerpt: Excerpt | None = None
+) -> Trace:
     """Does what `read_mapped` does with a loaded mapping. `data` can replace the file's contents."""
     if mapping.layout.kind == "spans":
         return read_spans_with([path], mapping)
     with collector_paused():
         data = read_bytes(path, mapping.layout.encoding) if data is None else data
-        plain = data if mapping.layout.keep_colours else strip_colours(data)
+        plain = data if isinstance(data, bytes) else b""
+        plain = plain if mapping.layout.keep_colours else strip_colours(plain)
         plain, test_headers = strip_headers(plain) if mapping.tests else (plain, [])
         rejects = Ledger(path.name, "drafted" if mapping.drafted else mapping.name, plain, excerpt=excerpt)
-        paths = [column for source in mapping.sources for column in source.paths]
-        table = read_table(plain, mapping.layout, path, paths, rejects, _bulk_columns(mapping))
+        table = read_table(plain if isinstance(data, bytes) else data, mapping.layout, path, _needs(mapping), rejects)
         guesses = Guesses(mapping, partial(read_with, path, data=data), excerpt)
         if rejects.places is not None:
             guesses.excerpt.require_whole("JSON that is not one object per line", "write one object per line")
@@ -107,8 +115,19 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None, excer
             require_events(path, mapping, table, plain)
             table = without_damaged(table, rejects, guesses.excerpt)
         if not len(table):
-            raise wrong_format(path, mapping.layout.kind, first_line(data), WANTED[mapping.layout.kind])
+            raise wrong_format(path, mapping.layout.kind, first_line(plain), WANTED[mapping.layout.kind])
         return close_account(_apply(path, guesses, table, rejects, test_headers), table, mapping, rejects)
+
+
+def _needs(mapping: MappingFile) -> Needs:
+    paths = [path for source in mapping.sources for path in source.paths]
+    verbatim = {path for source in mapping.sources if _is_data(source) for path in source.paths}
+    return Needs(paths, _bulk_columns(mapping), verbatim)
+
+
+def _is_data(source: Source) -> bool:
+    """Whether a source has what the system stored, and not a word or a number that describes the event."""
+    return source.target in (*VALUE_TARGETS, "key") or source.target.endswith(("value", ".command"))
 
 
 def _bulk_columns(mapping: MappingFile) -> set[str]:
@@ -324,7 +343,7 @@ class _Reader:
         if source.absent is not None:
             values = values.or_else(Values.constant(source.absent, len(values)))
         for name, wanted in source.when.items():
-            self.table.comparisons.add(f"when.{name}", wanted, self.table.column(name))
+            self.table.comparisons.append((f"when.{name}", wanted, self.table.column(name)))
             applies &= self.table.column(name).matching(wanted)
         passed_over = found & ~applies
         for name, unwanted in source.unless.items():
@@ -373,7 +392,7 @@ class _Reader:
 
     def translate(self, source: Source, values: Values) -> Values:
         assert source.values is not None, "asked for only then"
-        self.table.comparisons.add(f"{source.target}.values", source.values, values)
+        self.table.comparisons.append((f"{source.target}.values", source.values, values))
         # a row of unknown kind is skipped later, as a whole
         kept = source.keep or (source.target == "kind" and source.default is None)
         items = [
@@ -390,16 +409,22 @@ class _Reader:
         wanted = _type(target)
         if target in ("process", "kind", "f"):
             wanted = Type.TEXT
+        if target == "kind" and source.values is None and values.is_text:
+            return _fold_kinds(values)
+        if wanted is None and target not in VALUE_TARGETS and isinstance(values.distinct, list):
+            return values.map(lambda item: whole(item) if isinstance(item, Numeral) else item)
         if wanted is None or _fits(wanted, values):
             return values
-        if wanted is Type.INT and values.is_text and (numbers := integers(values.distinct)) is not None:
+        if wanted in (Type.INT, Type.FLOAT) and values.is_text:
+            values = Values(values.codes, without_separators(values.distinct, self.table.notation))
+        if wanted is Type.INT and values.is_text and (numbers := parse_integers(values.distinct)) is not None:
             return Values(values.codes, numbers)
         convert = {**dict.fromkeys(VECTORS, parse_clock), LISTED: channel_contents}.get(target, _CONVERT[wanted])
         return self.transform(source, values, convert, f"not of type {wanted}")
 
     def convert_times(self, source: Source, values: Values) -> Values:
         target, unit = source.target, source.unit or "ns"
-        values = as_typed(values, self.table.decimal_comma)
+        values = written_times(values, self.table, self.guesses) if UNITS.get(unit) else as_typed(values, None)
         step = resolution(values, unit) if source.constant is None else 1
         if self.excerpt.is_piece and len(values.distinct):  # A few lines may all have round times.
             finest, name = self.excerpt.memory.setdefault("resolutions", {}), f"{target}:{source.columns}"
@@ -446,6 +471,13 @@ class _Reader:
         return Values(filled, values.distinct)
 
 
+def _fold_kinds(words: Values) -> Values:
+    """Reads ``INVOKE`` as ``invoke``. If ``INFO`` is the only such word, it is the level of a message."""
+    if {word.lower() for word in words.labels if word not in KINDS} & KINDS.keys() <= {"info"}:
+        return words
+    return words.map(lambda word: word.lower() if word.lower() in KINDS else word)
+
+
 def _type(target: str) -> Type | None:
     """Returns the type that a column must have, or None if its values decide."""
     field = FIELD.get(target) or domain_fields().get(target)
@@ -467,13 +499,9 @@ def _fits(wanted: Type, values: Values) -> bool:
 
 
 def _integer(value: Any) -> int:
-    if isinstance(value, str):
-        value = parse(value.strip())
-    if type(value) is float:
-        value = whole(value)
-    if type(value) is not int or not are_int64([value]):
+    if (number := parse_integer(value)) is None:
         raise ValueError(value)
-    return value
+    return number
 
 
 def _boolean(value: Any) -> bool:
@@ -503,7 +531,7 @@ def _list_of(convert: Callable[[Any], Any]) -> Callable[[Any], list[Any]]:
 _CONVERT: dict[Type, Callable[[Any], Any]] = {
     Type.TEXT: label,
     Type.INT: _integer,
-    Type.FLOAT: float,
+    Type.FLOAT: parse_float,
     Type.BOOL: _boolean,
     Type.VECTOR: _list_of(_integer),
     Type.TEXTS: _list_of(label),
@@ -524,6 +552,8 @@ def _trace(path: Path, guesses: Guesses, reader: _Reader, events: Events) -> Tra
     for target, values in events.columns.items():
         if target not in VECTORS:
             columns[target] = _column(target, values, typed=reader.table.typed, appends=appends)
+    if "value" in columns:
+        columns |= value_columns(columns["value"], as_integers=not reader.table.typed)
     if "op" in events.columns and guesses.excerpt.is_piece:
         columns |= _op_names(events.columns["op"], typed=reader.table.typed)
     for target in (name for name in VECTORS if name in events.columns):
@@ -553,7 +583,8 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
     if wanted is not None:
         return _expand(values, values.distinct, _ARROW[wanted])
     if not typed:  # CSV and text have only strings
-        values = _parse_strings(values, as_json=target == "value", singly=target == "value" and not appends)
+        of_values = as_appended_values if appends else as_values
+        values = of_values(values) if target == "value" else as_names(values)
     items = values.distinct
     if isinstance(items, pa.Array) and pa.types.is_integer(items.type):
         return _expand(values, items, pa.int64())
@@ -567,56 +598,17 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
     if as_json and values.is_text and not matching(items, r'["\\\x00-\x1f]').any():
         return _expand(values, pc.binary_join_element_wise('"', items, '"', ""), pa.string())
     if as_json or not values.is_text:
-        return _expand(values, list(map(json_text, values.items)) if as_json else values.labels, pa.string())
+        write = exact_json.dumps if target == "value" else json_text
+        return _expand(values, list(map(write, values.items)) if as_json else values.labels, pa.string())
     return _expand(values, values.distinct, pa.string())
 
 
 def _op_names(values: Values, *, typed: bool) -> dict[str, AnyColumn]:
     """Returns the column `OP_NAME`, unless the log numbers its operations itself."""
-    items = (values if typed else _parse_strings(values, as_json=False, singly=False)).distinct
+    items = (values if typed else as_names(values)).distinct
     if not len(items) or (isinstance(items, pa.Array) and pa.types.is_integer(items.type)):
         return {}
     return {OP_NAME: from_arrow(values.texts())}
-
-
-def _parse_strings(values: Values, *, as_json: bool, singly: bool) -> Values:
-    """Parses strings as integers if all are integers, and with `as_json` as JSON if all are valid.
-
-    singly: parse each value independently, so that 5 means the same in every file and list. This is wrong for the
-        pieces of appended strings.
-    """
-    if isinstance(values.distinct, pa.Array) and pa.types.is_integer(values.distinct.type):
-        return values
-    if values.is_text and (numbers := integers(values.distinct)) is not None:
-        return Values(values.codes, numbers)
-    if singly:
-        return _parse_cells(values)
-    try:
-        items = [parse(text) for text in values.labels]
-    except (ValueError, RecursionError):
-        return values
-    return Values.of(values.codes, items) if as_json or set(map(type, items)) <= {int} else values
-
-
-def _parse_cells(values: Values) -> Values:
-    """Applies `_cell` to each value. Integers, and strings that cannot be JSON, need no loop."""
-    if values.is_text:
-        values = values.only(~values.among(("null",)))
-        if (numbers := integers(values.distinct)) is not None and len(numbers):
-            return Values(values.codes, numbers)
-        if not matching(values.distinct, r'^(?:[\[{"]|-?\d[\d.]*$|true$|false$)').any():
-            return values
-    return values.map(_cell)
-
-
-def _cell(item: Any) -> Any:
-    """Returns the value that a table's cell, or a list of cells, stands for."""
-    if not isinstance(item, str):
-        return list(map(_cell, item)) if isinstance(item, list) else item
-    try:
-        return parse(item) if item[:1] in '[{"' or item in ("true", "false", "null") else number_or_text(item)
-    except (ValueError, RecursionError):
-        return item
 
 
 def _expand(values: Values, distinct: pa.Array | list[Any], kind: pa.DataType) -> AnyColumn:

@@ -21,6 +21,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.nesting import NestingError, parse_shallow
 from tracekit.base.spelling import near_miss
 from tracekit.errors import TracekitError, nearest
+from tracekit.formats.numbers import DECIMAL_COMMA, DECIMAL_POINT, Notation
 from tracekit.formats.times import UNITS, parse_zone
 from tracekit.mappings.patterns import Pattern, compile_pattern, mentions_escape
 from tracekit.mappings.templates import MEANING, Template, compile_template
@@ -29,7 +30,7 @@ from tracekit.trace.schema import FIELD, REQUIRED
 from tracekit.trace.subjects import CORE_SUBJECTS, about_subjects
 from tracekit.vocabulary.span import SPAN_ID
 
-TOP = ("absent", "csv", "date", "drafted", "encoding", "event", "ignore", "in_order", "one_recorder", "only",
+TOP = ("absent", "csv", "date", "decimal", "drafted", "encoding", "event", "ignore", "in_order", "one_recorder", "only",
        "operation", "otherwise", "patterns", "recognise", "run", "sequential", "servers", "spans",
        "templates", "tests", "text", "unwrap", "zone")  # fmt: skip
 MEANINGS = ("event", "one_recorder", "operation", "otherwise", "patterns", "run", "templates")
@@ -49,6 +50,7 @@ OPTIONS = (
     "optional", "pattern", "per", "unit", "unless", "values", "when",
 )  # fmt: skip
 PER = (("message", "channel"), ("message", "sender"), ("snapshot.id", "channel"))
+NOTATIONS = {".": DECIMAL_POINT, ",": DECIMAL_COMMA}
 ORIGINS = ("column", "constant", "join", "list")
 TABLE_KEYS = {
     "text": ("pattern", "ignore"),
@@ -179,6 +181,8 @@ class Layout:
     templates: by the column to which they apply.
     keep_colours: whether ANSI color codes stay in the lines, because a pattern refers to them.
     pattern_text: `pattern` as a person wrote it. A draft's is too loose for a second match to mean anything.
+    notation: how times and durations are written, if the mapping says so.
+    logs_calls_first: whether each call has a line before it is made, so that half a last record hides nothing.
     """
 
     kind: str
@@ -192,6 +196,8 @@ class Layout:
     templates: Mapping[str, tuple[Template, ...]] = field(default_factory=dict)
     keep_colours: bool = False
     pattern_text: str = ""
+    notation: Notation | None = None
+    logs_calls_first: bool = False
 
     @property
     def slots(self) -> set[str]:
@@ -378,6 +384,7 @@ class _Parser:
         is_draft = bool(self.flag("drafted", raw))
         if is_draft and declared.claims and DEFAULTS not in declared.claims:  # Earlier releases did not write it.
             declared = replace(declared, claims=(*declared.claims, DEFAULTS))
+        layout = replace(layout, logs_calls_first=not calls and all(map(_has_invocations, events)))
         return MappingFile(
             self.path, replace(layout, keep_colours=self.keep_colours), events, calls,
             declared, processes, bool(self.flag("one_recorder", raw)),
@@ -502,10 +509,13 @@ class _Parser:
             raise self.invalid(
                 "encoding", encoding, "the name of an encoding, such as latin-1, utf-16 or cp1252"
             ) from None
+        mark = raw.get("decimal", "")
+        if mark not in ("", *NOTATIONS):
+            raise self.invalid("decimal", mark, 'the decimal mark, "." or ","')
         shared: dict[str, Any] = {
             "absent": frozenset(self.texts("absent", raw.get("absent", []))), "encoding": encoding,
             "filters": (*self.filters("only", raw), *self.filters("ignore", raw)),
-            "templates": self.templates(raw),
+            "templates": self.templates(raw), "notation": NOTATIONS.get(mark),
         }  # fmt: skip
         if "spans" in raw:
             if raw["spans"] != {} or any(kept.expression for kept in shared["filters"]):
@@ -663,6 +673,12 @@ def _about_table(question: str, table: Mapping[str, Any]) -> str:
 def _almost_key(name: str, missing: Sequence[str]) -> str | None:
     """Finds a slip in the word `key`, which is too short for `near_miss`."""
     return "key" if "key" in missing and len(name) <= 4 and get_close_matches(name.lower(), ["key"], 1, 0.65) else None
+
+
+def _has_invocations(sources: Sequence[Source]) -> bool:
+    """Whether an [event] table reads calls whose lines say `invoke` and `ok` themselves."""
+    has_own_kinds = all(source.columns and source.values is None for source in sources if source.target == "kind")
+    return has_own_kinds and any(source.target == "f" for source in sources)
 
 
 def _pop_harmless(value: Any) -> Iterator[str]:

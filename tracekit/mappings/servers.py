@@ -18,10 +18,10 @@ from tracekit.formats import authors
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.rollovers import DAY
 from tracekit.formats.stamps import find_stamps
+from tracekit.formats.tables.table import Table
 from tracekit.formats.values import Values
 from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.mapping import Source
-from tracekit.mappings.rows import Table
 from tracekit.mappings.templates import MEANING, UNFITTED
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess

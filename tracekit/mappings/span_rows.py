@@ -13,6 +13,7 @@ import pyarrow.compute as pc
 from tracekit.base.statements import facts_of
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger
+from tracekit.formats.tables.table import Table
 from tracekit.formats.text import first_line, open_stream, read_block
 from tracekit.formats.tracing import jaeger_json, otlp_json, otlp_protobuf, zipkin
 from tracekit.formats.tracing.sampling import why_incomplete
@@ -20,7 +21,7 @@ from tracekit.formats.tracing.span_files import merge_traced
 from tracekit.formats.tracing.span_table import FIELDS, SpanTable
 from tracekit.formats.values import Values
 from tracekit.mappings.mapping import MappingFile
-from tracekit.mappings.rows import Table, select_rows
+from tracekit.mappings.rows import select_rows
 from tracekit.mappings.unmapped import close_account
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.join import join

@@ -13,12 +13,21 @@ import pyarrow as pa
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.words import duration
 from tracekit.formats import rollovers
+from tracekit.formats.numbers import (
+    AMBIGUOUS,
+    DECIMAL_COMMA,
+    DECIMAL_POINT,
+    EITHER_MARK,
+    may_have_separators,
+    notation_of,
+)
 from tracekit.formats.rollovers import DAY, HOUR, YEAR
-from tracekit.formats.times import zone_offset
+from tracekit.formats.tables.table import Table
+from tracekit.formats.times import as_typed, zone_offset
 from tracekit.formats.values import Values
 from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.mapping import Source
-from tracekit.trace.columns import numbers_of
+from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.guesses import VIOLATION
 
 INSTANTS = ("start", "end", "time_ns")
@@ -46,7 +55,7 @@ def guess_unit(source: Source, written: Values, guesses: Guesses) -> None:
     """Records the default unit, if a source of times has no other. A column's name may point to the right one."""
     if source.unit or not source.columns or not len(written.distinct):
         return
-    if written.is_text and not re.fullmatch(r"[-\d.]+", written.distinct[0].as_py()):
+    if written.is_text and not re.fullmatch(r"[-+\d.eE]+", written.distinct[0].as_py()):
         return  # a duration such as 5ms names its unit
     column, others = source.columns[0], []
     if named := UNIT_IN_NAME.search(column):
@@ -57,6 +66,30 @@ def guess_unit(source: Source, written: Values, guesses: Guesses) -> None:
             others.append(guesses.other(f"`{column}` is in {unit}", "its name says otherwise", line, **changes))
     if others or guesses.mapping.drafted or not source.target.endswith("_ns"):
         guesses.add(f"`{column}` is in ns", "the default unit", _with_unit(source, "ns"), *others)
+
+
+def written_times(times: Values, table: Table, guesses: Guesses | None = None) -> Values:
+    """Returns a column of times in plain notation. Only a guess can tell whether ``1,500`` is 1500 or 1.5."""
+    if guesses and guesses.mapping.layout.notation:
+        return as_typed(times, guesses.mapping.layout.notation)
+    usual = table.notation
+    if not times.is_text or not may_have_separators(times.distinct, usual):
+        return as_typed(times, None)
+    notation = notation_of(times.distinct, usual)
+    if guesses and notation in (None, EITHER_MARK):
+        # A call's end may have a separator in every row, where its start has not.
+        paths = [path for source in guesses.mapping.sources if source.target in INSTANTS for path in source.paths]
+        instants = [column.distinct for column in map(table.column, paths) if column.is_text]
+        if any(times.distinct is other for other in instants):
+            notation = notation_of(pa.concat_arrays(instants), usual)
+    if guesses and notation is None and (is_ambiguous := matching(times.distinct, AMBIGUOUS)).any():
+        example = times.distinct[int(is_ambiguous.argmax())].as_py()
+        layout = replace(guesses.mapping.layout, notation=DECIMAL_COMMA)
+        other = guesses.other(
+            "it starts a fraction", f"{example} can be read both ways", 'decimal = ","', layout=layout
+        )
+        guesses.add("a comma in a number separates thousands", "assumed", 'decimal = "."', other)
+    return as_typed(times, notation or DECIMAL_POINT)
 
 
 def _with_unit(source: Source, unit: str) -> str:

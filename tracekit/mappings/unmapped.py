@@ -14,12 +14,14 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.accounting import Ledger, Messages, sample
-from tracekit.formats.text import BROKEN_JSON, Clues, first_line
+from tracekit.formats.tables.table import Table
+from tracekit.formats.text import BROKEN_JSON, Clues, first_line, joined_lines
 from tracekit.formats.values import Values
 from tracekit.mappings.events import Events
 from tracekit.mappings.mapping import LIBRARY, MappingFile, Source
-from tracekit.mappings.rows import Table
+from tracekit.mappings.rows import skip_rows
 from tracekit.mappings.templates import MEANING, UNFITTED
+from tracekit.mappings.unmatched import Comparisons
 from tracekit.trace.assemble import NO_PROCESS, UNKNOWN_KIND
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import KINDS
@@ -39,7 +41,7 @@ def close_account(trace: Trace, table: Table, mapping: MappingFile, ledger: Ledg
     dismissed = None if is_fixed else mapping.harmless
     trace = ledger.close(trace, Clues(suspect=suspect, by_words=True, dismissed=dismissed), rows=())
     is_users = not mapping.drafted and mapping.path.parent != LIBRARY
-    return table.comparisons.add_notes(trace, ledger.reader) if is_users else trace
+    return Comparisons(table.comparisons).add_notes(trace, ledger.reader) if is_users else trace
 
 
 def require_events(path: Path, mapping: MappingFile, table: Table, data: bytes) -> None:
@@ -50,7 +52,7 @@ def require_events(path: Path, mapping: MappingFile, table: Table, data: bytes) 
     from tracekit.formats.words import WORDS, split_words
 
     verbs = {word for words in WORDS["calls"].values() for word in words.split()} if calls else set()
-    ledger = Ledger("", "", data)
+    ledger = Ledger("", "", data if table.has_lines else joined_lines(table.texts))
     for rule in mapping.layout.filters:
         if rule.expression is not None and not rule.keep:
             ledger.ignore(np.flatnonzero(rule.expression.found_in(ledger.texts)) + 1)
@@ -145,9 +147,9 @@ def _enter_unused(
     substantial = np.any([meaning, *given], axis=0)
     ignored = fitted & ~meaning
     rest = ~ignored & ~ledger.is_skipped(part.lines)
-    _skip(part, ignored, IGNORED, ledger)
+    skip_rows(part, ignored, ledger, IGNORED)
     for code, reason in enumerate((NO_PROCESS, UNKNOWN_KIND, NO_CALL)):
-        _skip(part, rest & (reasons[rows] == code), reason, ledger)
+        skip_rows(part, rest & (reasons[rows] == code), ledger, reason)
     doubtful = rows[~ignored & ~substantial]
     ledger.doubt(table.lines[doubtful])
     _judge(_rows_with(doubtful, len(table)), table, mapping, ledger, None)
@@ -156,11 +158,6 @@ def _enter_unused(
 def _reads_own_value(source: Source) -> bool:
     """Whether a source has a value only in the rows that give one."""
     return source.constant is None and source.absent is None and source.default is None and not source.carry
-
-
-def _skip(table: Table, chosen: Bool, reason: str, ledger: Ledger) -> None:
-    rows = np.flatnonzero(chosen)
-    ledger.add_many(table.lines[rows].tolist(), reason, lambda k: table.texts[int(rows[k])].as_py().rstrip("\n"))
 
 
 def _enter_vague(vague: Bool, events: Events, table: Table, mapping: MappingFile, ledger: Ledger) -> None:
@@ -188,4 +185,4 @@ def _judge(chosen: Bool, table: Table, mapping: MappingFile, ledger: Ledger, lac
         models = messages.take(sample(np.flatnonzero(table.column(MEANING).present & messages.present))).texts()
         ledger.messages.append(Messages(table.lines[rows], unfitted.take(rows).texts(), models, lacking))
     if len(rows := np.flatnonzero(chosen & ~unfitted.present)):
-        ledger.messages.append(Messages(table.lines[rows], table.texts.take(rows), pa.array([], pa.string()), lacking))
+        ledger.messages.append(Messages(table.lines[rows], table.texts_at(rows), pa.array([], pa.string()), lacking))

@@ -20,12 +20,9 @@ MAX_VALUES = 5000
 class Comparisons:
     """The lists of values in a mapping, each with the column that it was compared to."""
 
-    def __init__(self) -> None:
-        self.lists: list[tuple[str, Collection[str], Values]] = []
-
-    def add(self, where: str, wanted: Collection[str], column: Values) -> None:
-        """Records one comparison. `where` names the option, as in ``only.op``."""
-        self.lists.append((where, wanted, column))
+    def __init__(self, lists: list[tuple[str, Collection[str], Values]]) -> None:
+        """lists: each has the name of its option first, as in ``only.op``."""
+        self.lists = lists
 
     def add_notes(self, trace: Trace, mapping: str) -> Trace:
         """Notes each value without a line in the trace's last account. A near miss also blocks a pass."""

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any
 
 import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from tracekit.base import exact_json
 from tracekit.base.arrays import Int64, unique
+from tracekit.base.exact_json import replace_floats, whole
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, numbers_of
 
@@ -31,11 +33,15 @@ def micro_operation(step: Any) -> Any:
     if not isinstance(step, list | tuple) or len(step) not in (2, 3, 4):
         return step
     f, key, value, version = (*step, None, None)[:4]
-    texts = {"f": str(f), "key": key if isinstance(key, str) else _json(key), "value": _json(value)}
-    return texts if version is None else texts | {"version": version}
+    texts = {"f": str(f), "key": _key(key), "value": _json(value)}
+    return texts if version is None else texts | {"version": replace_floats(version, whole)}
 
 
-_json = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False).encode
+def _key(key: Any) -> str:
+    return key if isinstance(key, str) else _json(replace_floats(key, whole))
+
+
+_json = partial(exact_json.dumps, sort_keys=False)
 
 
 def recorded_steps(columns: Mapping[str, AnyColumn]) -> ListColumn | None:
@@ -73,7 +79,7 @@ def _parse_in_bulk(texts: pa.Array) -> tuple[pa.Array, Int64]:
     members = pa.LargeStringArray.from_buffers(4 * count, pa.py_buffer(ends), pa.py_buffer(compact))
     f, key, value, version = (members.take(np.arange(k, 4 * count, 4)).cast(pa.string()) for k in range(4))
     f = _respell(f, INTEGER, str)
-    key = _respell(key, INTEGER, lambda key: key if isinstance(key, str) else _json(key))
+    key = _respell(key, INTEGER, _key)
     value = _respell(value, NESTED, _json)
     version = _respell(version, r"0|-?[1-9]\d{0,17}", lambda version: "" if version is None else None)
     unreadable = numbers_of(pc.is_null(pc.binary_join_element_wise(f, key, value, version, "")))
@@ -90,7 +96,7 @@ def _respell(members: pa.Array, plain: str, spell: Callable[[Any], str | None]) 
 
     def respell(text: str) -> str | None:
         try:
-            spelled = spell(json.loads(text) if text else None)
+            spelled = spell(exact_json.loads(text) if text else None)
             (spelled or "").encode()  # A column cannot hold half of a surrogate pair.
         except (ValueError, RecursionError):
             return None
@@ -105,7 +111,7 @@ def _respell(members: pa.Array, plain: str, spell: Callable[[Any], str | None]) 
 
 def _parse(text: str) -> list[dict[str, Any]] | None:
     try:
-        steps = json.loads(text)
+        steps = exact_json.loads(text)
         _json(steps).encode()  # a column cannot hold half of a surrogate pair
     except (ValueError, RecursionError):
         return None

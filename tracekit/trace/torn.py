@@ -22,9 +22,9 @@ from tracekit.base.statements import Assumed
 from tracekit.base.words import listed, shorten
 from tracekit.trace.columns import Column, numbers_of
 from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess
-from tracekit.trace.trace import MAY_BE_TORN, Trace
+from tracekit.trace.trace import MAY_BE_TORN, VALUE_SPELLING, Trace
 
-NOT_WRITTEN = frozenset({"source", "line", "index", "op", "time_ns", "true_time_ns", MAY_BE_TORN})
+NOT_WRITTEN = frozenset({"source", "line", "index", "op", "time_ns", "true_time_ns", MAY_BE_TORN, VALUE_SPELLING})
 """The columns that readers count or compute."""
 SEPARATORS = ",;|=:> \t"
 """A line that ends in one of these may have lost all of its last value."""

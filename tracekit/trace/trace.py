@@ -38,6 +38,8 @@ CSV_ESCAPED = "tracekit.escaped"
 RUN_SEQ = "tracekit.seq"
 """The column in which a part keeps each event's `seq` in the whole run. Events are named by it."""
 
+VALUE_SPELLING = "value_spelling"
+"""The column with the values that a log spells with a zero fraction, such as ``1.0``."""
 MAY_BE_TORN = "may_be_torn"
 """In the events of a last line without a line feed, the name of the field that it ends in (`tracekit.trace.torn`)."""
 

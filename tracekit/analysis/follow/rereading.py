@@ -9,7 +9,7 @@ from typing import Any
 
 from tracekit.errors import TracekitError
 from tracekit.formats.excerpt import not_in_pieces
-from tracekit.formats.native.json_lines import parse_object
+from tracekit.formats.tables.json_rows import parse_object
 from tracekit.formats.text import as_utf8
 from tracekit.inputs.in_pieces.kept_lines import KeptLines
 from tracekit.inputs.in_pieces.reader import is_too_early

@@ -12,6 +12,7 @@ from tracekit.formats.jepsen.kafka import is_kafka
 from tracekit.formats.jepsen.values import independent, pair_values, transactions, without
 from tracekit.formats.json_columns import Bad, JsonColumn, Source
 from tracekit.formats.text import coded
+from tracekit.history.canonical import value_columns
 from tracekit.trace.columns import AnyColumn, Column, texts_of
 from tracekit.trace.guesses import Guess
 from tracekit.trace.schema import NEMESIS
@@ -53,7 +54,8 @@ def operation_columns(
         values, new = (column.report(bad) for column in (split.values, split.new))
         columns["value"] = pair_values(values.column(), new, split.has_new)
     else:
-        columns["value"] = JsonColumn.of(source, client, bad).column()
+        columns["value"] = JsonColumn.of(source.verbatim, client, bad).column()
+    columns |= value_columns(columns["value"], as_integers=True)
     if fault.any():
         columns["nemesis.value"] = JsonColumn.of(source, without(spans, ~fault), bad).column()
         columns["name"], columns["f"] = _only(f, fault), _only(columns["f"], ~fault)

@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base import exact_json
 from tracekit.base.arrays import Int8, Int64
 from tracekit.base.threads import MIN_SLICE, parallel_map, parallel_stream
 from tracekit.formats.json_columns import BYTES_PER_STEP, JsonColumn, Part, Source, narrow
@@ -358,17 +359,18 @@ def _to_error(text: str) -> str:
     return '"the map cannot be read"'
 
 
-def canonical_edn(text: str) -> str | None:
+def canonical_edn(text: str, *, exact: bool = False) -> str | None:
     """Converts one EDN form to canonical JSON, or None for nil. Raises EdnError."""
     from tracekit.formats import edn
 
     form = edn.parse(text)
-    return None if form is None else edn.to_json(form)
+    return None if form is None else edn.to_json(form, exact=exact)
 
 
-def _canonical_json(text: str) -> str | None:
-    form = json.loads(text, object_pairs_hook=_object, parse_constant=str)
-    return None if form is None else json_text(form)
+def _canonical_json(text: str, *, exact: bool = False) -> str | None:
+    form = json.loads(text, object_pairs_hook=_object, parse_constant=str, parse_float=exact_json.Numeral)
+    write = exact_json.dumps if exact else json_text
+    return None if form is None else write(form)
 
 
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import numpy as np
@@ -81,15 +82,18 @@ def _micro_operations(source: Source, spans: Int64, rows: Bool) -> tuple[Int64, 
             room *= 4
             parts = np.empty((3 * room, 2), np.int64)
             total = source.kernel.micro_operations(source.data, source.json, own, counts[some], parts, source.stack)
-        return _members(source, parts[: 3 * total])
+        return _members((source, source, source.verbatim), parts[: 3 * total])
 
     return counts, [JsonColumn(parts) for parts in zip(*parallel_map(split, row_ranges(len(spans))), strict=True)]
 
 
-def _members(source: Source, parts: Int64) -> list[Part]:
-    """Reads triples of values, whose byte ranges follow each other."""
+def _members(sources: Sequence[Source], parts: Int64) -> list[Part]:
+    """Reads triples of values, whose byte ranges follow each other. Each of the three has its source."""
     members = (parts[k::3] for k in range(3))
-    return [Part.of(source, own.copy()) if own[:, 0].max(initial=-1) >= 0 else Part.absent(len(own)) for own in members]
+    return [
+        Part.of(source, own.copy()) if own[:, 0].max(initial=-1) >= 0 else Part.absent(len(own))
+        for source, own in zip(sources, members, strict=True)
+    ]
 
 
 class Split(NamedTuple):
@@ -123,9 +127,9 @@ def independent(source: Source, spans: Int64, f: Column, process: NDArray[np.int
         if (have & (counts != 2) & ~(is_cas & has_new[some])).any():
             return None
         are_pairs = isin(data[parts[1::3, 0][is_cas & ~has_new[some]]], tuple(b"[("))
-        return (
-            _members(source, parts) if are_pairs.all() and not isin(data[parts[::3, 0][have]], NESTED).any() else None
-        )
+        if not are_pairs.all() or isin(data[parts[::3, 0][have]], NESTED).any():
+            return None
+        return _members((source, source.verbatim, source.verbatim), parts)
 
     if not present.any():
         return None

@@ -14,8 +14,8 @@ from numpy.typing import NDArray
 from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
 from tracekit.formats.json_columns import narrow
-from tracekit.formats.native.json_cells import Cells
 from tracekit.formats.native.json_values import ARROW
+from tracekit.formats.tables.json_cells import Cells
 from tracekit.formats.vector_clocks import narrow_to_32_bits, read_usual_clocks
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.json_values import INTEGER, LIST, OBJECT

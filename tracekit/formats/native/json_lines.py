@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Collection
 from typing import Any, NamedTuple
 
 import numpy as np
-import orjson
 
 from tracekit.base.arrays import Int64, unique
-from tracekit.formats.json_fields import repeated_keys
-from tracekit.formats.native.json_cells import Cells, JsonText, Table, has_long_number, loads_exactly
 from tracekit.formats.pieces import Piece
+from tracekit.formats.tables.json_cells import Cells
+from tracekit.formats.tables.json_rows import parse_lines, repeated_keys, split_records
 
 DECLARES, COMPLETE = "tracekit.", "tracekit.complete"
 
@@ -53,19 +51,16 @@ def split_events(piece: Piece, guarded: Collection[str], work: int) -> Events | 
     guarded: the fields that make a line ambiguous if it has two values for one. work: as for `kernels`.
     """
     spans = np.stack([np.append(0, piece.feeds + 1), np.append(piece.feeds, len(piece.data))], axis=1)[: piece.lines]
-    if (table := JsonText(piece.data, work, loads_exactly).objects(spans)) is None:
+    if (split := split_records(piece.data, spans, work)) is None:
         return None
-    is_event = table.good & table.has("kind")
+    table = split.members
+    is_event = table.has("kind")
+    is_event[split.refused] = False
     odd = np.flatnonzero(~is_event & (spans[:, 1] > spans[:, 0]))
     lines = _lines_at(piece, spans, odd)
     repeated = repeated_keys(piece.texts().take(odd), guarded) if len(odd) else {}
     ambiguous = {lines.numbers[row]: name for row, name in repeated.items()}
-    events = {int(odd[k]): row for k, row in enumerate(lines.rows) if k not in repeated and _is_event(row)}
-    is_event[list(events)] = True
-    if refused := {place: row for place, row in events.items() if not table.good[place]}:
-        table = _with_plain_lines(piece, spans, refused, work)
-        if table is None or not table.good[is_event].all():
-            return None
+    is_event[odd] = [place not in repeated and _is_event(row) for place, row in enumerate(lines.rows)]
     places = np.flatnonzero(is_event)
     after = np.searchsorted(places, odd)
     near = np.clip(np.concatenate([[0, len(places)], after - 1, after]), 0, len(places) - 1)
@@ -82,15 +77,6 @@ def _lines_at(piece: Piece, spans: Int64, places: Int64) -> Lines:
     return Lines((places + piece.line).tolist(), texts, parse_lines(texts), {})
 
 
-def _with_plain_lines(piece: Piece, spans: Int64, rows: dict[int, Any], work: int) -> Table | None:
-    """Splits the lines again, with some of them written anew: without repeated keys or unusual numbers."""
-    texts = [json.dumps(row, ensure_ascii=False).encode() for row in rows.values()]
-    spans, sizes = spans.copy(), np.array([len(text) for text in texts])
-    spans[list(rows), 1] = ends = len(piece.data) + np.cumsum(sizes)
-    spans[list(rows), 0] = ends - sizes
-    return JsonText(b"".join([piece.data, *texts]), work, loads_exactly).objects(spans)
-
-
 def _is_event(row: Any) -> bool:
     return type(row) is dict and not is_header(row)
 
@@ -98,24 +84,3 @@ def _is_event(row: Any) -> bool:
 def is_header(row: dict[str, Any]) -> bool:
     """Whether a line is metadata and not an event."""
     return "kind" not in row and any(key.startswith(DECLARES) for key in row)
-
-
-def parse_object(line: bytes) -> dict[str, Any] | None:
-    """Parses a line. Returns None unless it is a JSON object."""
-    try:
-        row = orjson.loads(line)
-        if has_long_number(line):
-            row = json.loads(line)
-    except (ValueError, RecursionError):
-        return None
-    return row if isinstance(row, dict) else None
-
-
-def parse_lines(lines: list[bytes]) -> list[Any]:
-    """Parses lines of JSON. An invalid line gives None."""
-    if not has_long_number(b"\n".join(lines)):
-        try:
-            return list(map(orjson.loads, lines))
-        except ValueError:
-            pass
-    return [parse_object(line) for line in lines]

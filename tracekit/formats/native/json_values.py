@@ -9,15 +9,19 @@ from __future__ import annotations
 import json
 import math
 from collections.abc import Callable, Iterable, Mapping
+from functools import partial
 from itertools import chain
 from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
 
+from tracekit.base import exact_json
 from tracekit.base.arrays import Bool, Int64
+from tracekit.base.exact_json import Numeral
 from tracekit.formats.json_columns import narrow
-from tracekit.formats.native.json_cells import Cells
+from tracekit.formats.numbers import parse_float, parse_integer, parse_integers, without_separators
+from tracekit.formats.tables.json_cells import Cells
 from tracekit.history.canonical import json_text
 from tracekit.kernels.json_values import BIG, BOOL, FLOAT, INTEGER, LIST, OBJECT, STRING
 from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn
@@ -75,9 +79,13 @@ class Steps(NamedTuple):
 
 
 class Values:
-    """Collects the values of one field. `bad` is called with the overall row number of each value of a wrong type."""
+    """Collects the values of one field. `bad` is called with the overall row number of each value of a wrong type.
 
-    def __init__(self, want: Want, bad: Callable[[int, Any], object]) -> None:
+    is_time: its integers may have been rounded to floats.
+    """
+
+    def __init__(self, want: Want, bad: Callable[[int, Any], object], *, is_time: bool = False) -> None:
+        self.is_time = is_time
         self.want = want
         self.bad = bad
         self.count = 0
@@ -90,7 +98,7 @@ class Values:
 
     def add(self, values: list[Any]) -> None:
         """Adds the values of the next rows. None is absent."""
-        self.extend(Batch(*self._array(values, set(map(type, values)) - {type(None)})))
+        self.extend(Batch(*self._array(values, _types_of(values) - {type(None)})))
 
     def extend(self, batch: Batch) -> None:
         """Adds what `convert` has returned."""
@@ -113,7 +121,7 @@ class Values:
         if want is None and kinds == {FLOAT, STRING}:
             return None
         inferred = _in_bulk(cells, None) if want is None else None
-        return Batch(cells.canonical(), encoded=True) if inferred is None else Batch(inferred)
+        return Batch(cells.canonical(exact=want == JSON), encoded=True) if inferred is None else Batch(inferred)
 
     def _array(self, values: list[Any], kinds: set[type]) -> tuple[pa.Array, bool]:
         want = self.want
@@ -123,10 +131,13 @@ class Values:
                     return pa.array(values, ARROW[want]), False
                 except (pa.ArrowException, OverflowError):
                     pass  # an integer does not fit in 64 bits
-            return pa.array(self._convert_each(values, lambda v: _convert(v, want)), ARROW[want]), False
+            if kinds == {str} and want in ("int64", "float64"):
+                values = without_separators(pa.array(values, pa.string())).to_pylist()
+            return pa.array(self._convert_each(values, lambda v: _convert(v, want, self.is_time)), ARROW[want]), False
         if want == Type.TEXT_OR_INT:
             if not kinds <= {int, str}:
-                values = self._convert_each(values, lambda v: v if type(v) in (int, str) else None)
+                values = self._convert_each(values, lambda v: v if type(v) in (int, str) else parse_integer(v))
+                kinds = _types_of(values) - {type(None)}
             if kinds <= {int} and _in_range(values):
                 return pa.array(values, pa.int64()), False
             return pa.array([None if v is None else str(v) for v in values], pa.string()), False
@@ -137,7 +148,8 @@ class Values:
         inferred = _infer_array(values, kinds) if want is None else None
         if inferred is not None:
             return inferred, False
-        return pa.array(self._convert_each(values, _json_unless_too_deep), pa.string()), True
+        write = exact_json.dumps if want == JSON else json_text
+        return pa.array(self._convert_each(values, partial(_unless_too_deep, write)), pa.string()), True
 
     def _convert_each(self, values: list[Any], fit: Callable[[Any], Any]) -> list[Any]:
         fitted = [None if v is None else fit(v) for v in values]
@@ -273,7 +285,11 @@ def _in_bulk(cells: Cells, want: str | None) -> pa.Array | None:
         return cells.array(cells.floats())
     if kinds == {BOOL} and want in (None, "bool"):
         return cells.array(cells.integers().astype(np.bool_))
-    return cells.strings() if kinds == {STRING} and want in (None, "string") else None
+    if kinds <= {INTEGER, FLOAT, STRING} and want == "int64":
+        return parse_integers(cells.strings().dictionary_decode())
+    if kinds <= {INTEGER, BIG, STRING} and want == "string":
+        return cells.strings()
+    return cells.strings() if kinds == {STRING} and want is None else None
 
 
 _NATIVE_TYPES: Mapping[str, set[type]] = {
@@ -281,23 +297,28 @@ _NATIVE_TYPES: Mapping[str, set[type]] = {
 }  # fmt: skip
 
 
-def _convert(value: Any, want: str) -> Any:
+def _types_of(values: Iterable[Any]) -> set[type]:
+    return {float if kind is Numeral else kind for kind in set(map(type, values))}
+
+
+def _convert(value: Any, want: str, is_time: bool = False) -> Any:
     """Converts a value to the type, or returns None if it has another type."""
     kind = type(value)
     if want.startswith("list<"):
         fitted = [_convert(v, want[5:-1]) for v in value] if kind is list else [None]
         return None if any(v is None for v in fitted) else fitted
     if want == "int64":
-        whole = int(value) if kind is float and value.is_integer() and abs(value) < 2**53 else value
-        return whole if type(whole) is int and LOW <= whole <= HIGH else None
+        return parse_integer(value, may_be_rounded=is_time)
     if want == "float64":
-        return float(value) if kind in (int, float) else NOT_FINITE.get(value) if kind is str else None
+        return parse_float(value)
+    if want == "string" and kind is int:
+        return str(value)
     return value if kind is {"bool": bool, "string": str}[want] else None
 
 
-def _json_unless_too_deep(value: Any) -> str | None:
+def _unless_too_deep(write: Callable[[Any], str], value: Any) -> str | None:
     try:
-        return json_text(value)
+        return write(value)
     except RecursionError:
         return None
 
@@ -324,7 +345,7 @@ def _infer_array(values: list[Any], kinds: set[type]) -> pa.Array | None:
     if kinds != {list}:
         return None
     members = list(chain.from_iterable(v for v in values if v is not None))
-    inner = set(map(type, members))
+    inner = _types_of(members)
     if not inner:
         return pa.array(values, EMPTY)
     if inner == {int} and _in_range(members):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from bisect import bisect_right
+from codecs import BOM_UTF8
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -26,21 +27,19 @@ from tracekit.formats.accounting import Ledger
 from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.format import Format
 from tracekit.formats.json_columns import BYTES_PER_STEP
-from tracekit.formats.json_fields import REPEATED_KEY, repeated_keys
-from tracekit.formats.native import json_cells
 from tracekit.formats.native.json_clocks import Clocks, build_columns
 from tracekit.formats.native.json_lines import (
     COMPLETE,
     Events,
     Lines,
     is_header,
-    parse_lines,
-    parse_object,
     split_events,
 )
 from tracekit.formats.native.json_values import JSON, KEY, TRANSACTION, Objects, Values, Want, quote
 from tracekit.formats.native.log_metadata import Metadata, NativeLog
 from tracekit.formats.pieces import Piece, Text
+from tracekit.formats.tables import json_cells
+from tracekit.formats.tables.json_rows import REPEATED_KEY, parse_lines, parse_object, repeated_keys
 from tracekit.formats.text import (
     BROKEN_JSON,
     HEAD,
@@ -50,11 +49,15 @@ from tracekit.formats.text import (
     constant,
     first_line,
     first_lines,
+    head_of,
+    read_bytes,
+    split_lines,
     wrong_format,
 )
+from tracekit.history.canonical import value_columns
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
-from tracekit.trace.schema import FIELD, KINDS, Type
+from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
 from tracekit.trace.trace import TORN, Trace
 from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields, find_field
@@ -68,6 +71,9 @@ MAX_FIELDS = 1000
 MIN_BULK = 1 << 16
 """From this size on, an excerpt of a long log is parsed in bulk, since the kernels have to be loaded only once."""
 HEADER = re.compile(rb'\s*\{\s*"tracekit\.')
+
+DOCUMENT = re.compile(rb'\s*(?:\[\s*\{\s*"|\{\s*\n\s*"|\x1e\{)')
+"""Matches the start of JSON that is not one object per line: an array, indented objects, or RFC 7464's records."""
 
 NOT_JSON = "the line is not a JSON object"
 
@@ -113,14 +119,30 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
     return log.trace()
 
 
+def _open(path: Path, excerpt: Excerpt) -> tuple[Text, Ledger]:
+    """Returns a text with one record on each line, and its ledger."""
+    text = Text(path, is_excerpt=excerpt.is_piece)
+    records = None
+    if DOCUMENT.match(head_of(path).removeprefix(BOM_UTF8)):
+        from tracekit.formats.tables.json_documents import one_per_line, split_documents
+
+        records = split_documents(*split_lines(read_bytes(path)), REQUIRED, str(path))
+        if records:
+            excerpt.require_whole("JSON that is not one object per line", "write one object per line")
+            text = Text(path, one_per_line(records[1]))
+    ledger = Ledger(path.name, NAME, text, excerpt=excerpt)
+    if records:
+        ledger.in_records(*records)
+    return text, ledger
+
+
 class _Log:
     """The state of reading one file."""
 
     def __init__(self, path: Path, excerpt: Excerpt) -> None:
         self.path = path
-        self.text = Text(path, is_excerpt=excerpt.is_piece)
+        self.text, self.rejects = _open(path, excerpt)
         self.memory = excerpt.memory
-        self.rejects = Ledger(path.name, NAME, self.text, excerpt=excerpt)
         self.metadata = Metadata(str(path), self.rejects)
         self.count = 0
         self.lines: list[Int64] = []  # For each batch, the lines of its events,
@@ -165,7 +187,7 @@ class _Log:
         ambiguous = {row + piece.line: key for row, key in repeated_keys(piece.texts(), guarded).items()}
         texts = piece.data.split(b"\n")[: piece.lines]
         for start in range(0, len(texts), BATCH):
-            rows = parse_lines(texts[start : start + BATCH])
+            rows: list[Any] = parse_lines(texts[start : start + BATCH])
             numbers = list(range(piece.line + start, piece.line + start + len(rows)))
             if not ambiguous and all(type(row) is dict and "kind" in row for row in rows):
                 self._classify_bad_line(rows[0])
@@ -282,6 +304,8 @@ class _Log:
         }
         processes, vectors = build_columns(clocks, metadata.processes, columns["process"], at)
         columns |= vectors
+        if "value" in columns and "value" not in metadata.columns:
+            columns |= value_columns(columns["value"])
         if metadata.typed:
             columns = {name: columns[name] for name in metadata.columns if name in columns} | columns
         lines = np.concatenate([np.empty(0, np.int64), *self.lines])
@@ -315,7 +339,7 @@ class _Log:
         """Returns `source` and `line` columns, unless the events have their own."""
         if "source" in columns or "line" in columns:
             return {}
-        return {"source": constant(self.path.name, len(lines)), "line": Column(lines)}
+        return {"source": constant(self.path.name, len(lines)), "line": Column(self.rejects.line_of(lines))}
 
 
 def _split(
@@ -335,7 +359,9 @@ def _values_of(rows: list[dict[str, Any]], name: str) -> list[Any]:
 
 
 def _collector(name: str, want: Want, bad: Callable[[int, Any], object]) -> Field:
-    return Clocks(bad) if name in VECTORS else Objects(want, bad) if isinstance(want, dict) else Values(want, bad)
+    if name in VECTORS:
+        return Clocks(bad)
+    return Objects(want, bad) if isinstance(want, dict) else Values(want, bad, is_time=name.endswith("_ns"))
 
 
 def _ignore(row: int, value: Any) -> None:

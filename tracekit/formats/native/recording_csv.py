@@ -15,49 +15,63 @@ import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base import exact_json, spreadsheet
 from tracekit.base.arrays import Int64
+from tracekit.base.spelling import letters_of
 from tracekit.base.threads import parallel_map, parallel_stream
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.format import Format
 from tracekit.formats.json_columns import BYTES_PER_STEP, narrow
-from tracekit.formats.native import json_cells
-from tracekit.formats.native.csv_rows import (
-    MAX_HEADER,
+from tracekit.formats.native.json_clocks import Clocks, build_columns
+from tracekit.formats.native.json_values import TRANSACTION, Batch, Objects, Values, quote
+from tracekit.formats.native.log_metadata import Metadata, NativeLog
+from tracekit.formats.numbers import (
+    Notation,
+    parse_integers,
+    without_separators,
+)
+from tracekit.formats.pieces import Piece, Text
+from tracekit.formats.tables import json_cells
+from tracekit.formats.tables.cells import plain_integers
+from tracekit.formats.tables.csv_rows import (
     Header,
     OddLines,
     account_for,
     between_rows,
     cells_of,
-    find_header,
+    has_final_delimiter,
     split_rows,
 )
-from tracekit.formats.native.json_cells import Cells
-from tracekit.formats.native.json_clocks import Clocks, build_columns
-from tracekit.formats.native.json_values import TRANSACTION, Batch, Objects, Values, quote
-from tracekit.formats.native.log_metadata import Metadata, NativeLog
-from tracekit.formats.pieces import Piece, Text
+from tracekit.formats.tables.json_cells import Cells
 from tracekit.formats.text import (
+    DELIMITERS,
     MAX_FIRST_LINE,
+    MAX_TITLE_LINES,
     Clues,
     as_utf8,
     constant,
     first_line,
+    first_lines,
     open_binary,
     read_block,
+    read_bytes,
+    with_line_feeds,
     wrong_format,
 )
 from tracekit.formats.times import NO_TIME
+from tracekit.trace.arrow_types import schema_spelling
 from tracekit.trace.assemble import assemble, validate_columns
-from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, numbers_of
-from tracekit.trace.schema import KINDS, Type
-from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, Trace
+from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, matching, numbers_of
+from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
+from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, VALUE_SPELLING, Trace
 from tracekit.trace.vectors import VECTORS
-from tracekit.vocabulary import find_field
+from tracekit.vocabulary import domain_fields, find_field
 
 NAME = "tracekit-csv"
 EXAMPLE = "process,kind,message,lamport\nn1,send,7,1"
+MAX_HEADER = 1 << 20
 INTEGER = r"^-?(0|[1-9][0-9]{0,18})$"
 NUMBER = r"^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?$|^-?inf$|^nan$"
 
@@ -67,12 +81,42 @@ Bad = Callable[[int, Any], object]
 
 def can_read(path: Path, head: bytes) -> bool:
     """Whether a header has the required columns, and the first row, if any, has a known kind."""
+    head = with_line_feeds(head)
     header = find_header(head)
     if header is None:
         return False
     rest = head.decode("utf-8", "replace").split("\n", header.line + 1)[header.line :]
-    cells, place = cells_of(rest[0], header.delimiter) if rest else [], header.names.index("kind")
-    return len(rest) < 2 or len(cells) <= place or cells[place].strip().lower() in ("", *KINDS)
+    cells = cells_of(rest[0], header.delimiter) if rest else []
+    place = header.names.index("kind")
+    return len(rest) < 2 or len(cells) <= place or cells[place].strip().lower() in ("", "-", *KINDS)
+
+
+def find_header(data: bytes, limit: int = MAX_HEADER) -> Header | None:
+    """Returns the first row that has the required columns. It may be below a title. limit: the bytes to look at."""
+    lines = first_lines(data[:limit], 2 * MAX_TITLE_LINES)
+    texts = [line.decode("utf-8", "replace").removeprefix("\ufeff") for line in lines]
+    for number, text in enumerate(texts[:MAX_TITLE_LINES], 1):
+        for delimiter in DELIMITERS if "process" in text.lower() else ():
+            cells = cells_of(text, delimiter)
+            if not set(REQUIRED) <= set(map(letters_of, cells)):
+                continue
+            names = schema_spelling([cell.strip() for cell in cells], [*FIELD, *domain_fields(), CSV_ESCAPED])
+            if CSV_ESCAPED in names:
+                names = spreadsheet.unescape(pa.array(names)).to_pylist()
+            if set(REQUIRED) <= set(names):
+                rows = texts[number:]
+                padded = _is_padded(text, rows, delimiter, names)
+                return Header(number, delimiter, names, padded, has_final_delimiter(rows, delimiter, len(names)))
+    return None
+
+
+def _is_padded(header: str, rows: list[str], delimiter: str, names: list[str]) -> bool:
+    """Whether a table has spaces where they cannot be data. Most writers do not quote a value that ends in one."""
+    cells = cells_of(header, delimiter, keep_padding=True)
+    for row in rows:
+        by_name = zip(names, cells_of(row, delimiter, keep_padding=True), strict=False)
+        cells += [cell for name, cell in by_name if name in ("kind", "f") and cell.strip(' "').isalpha()]
+    return any(cell != cell.strip() for cell in cells)
 
 
 def read(path: Path) -> list[Trace]:
@@ -90,10 +134,10 @@ def read(path: Path) -> list[Trace]:
 
 def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
     """Reads a file that holds the header and some rows of a table. Raises TracekitError like `read`."""
-    header, text = _header_of(path), Text(path)
+    header, text = _open(path)
     excerpt.keep.append(header.line)
     rejects = Ledger(path.name, NAME, text, excerpt=excerpt)
-    problems = {name: list[tuple[int, str]]() for name in header.names}
+    problems = {name: list[tuple[int, str]]() for name in _column_names(header)}
     fields = {name: _collector(name, partial(_note, found)) for name, found in problems.items()}
     lines = _read_rows(text, header, fields, rejects)
     metadata = Metadata(str(path), rejects)
@@ -117,29 +161,30 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
     return NativeLog(trace, metadata, lines, has_own_lines, is_closed=False)
 
 
-def _header_of(path: Path) -> Header:
-    """Returns the header, with a name for every column. Raises TracekitError TK201 if there is none, or it repeats."""
+def _open(path: Path) -> tuple[Header, Text]:
+    """Returns the header and the text. Raises TracekitError TK201 if there is no header, or it repeats a name."""
     with open_binary(path) as stream:
         start = read_block(stream, MAX_HEADER, path)
         head = as_utf8(start + stream.readline(MAX_FIRST_LINE) if len(start) == MAX_HEADER else start)
-    if (header := find_header(head, len(head))) is None:
+    if (header := find_header(with_line_feeds(head), len(head))) is None:
         raise wrong_format(path, NAME, first_line(head), f"a table such as\n{EXAMPLE}")
-    names = [name or f"column {place}" for place, name in enumerate(header.names, 1)]
-    validate_columns(names, f"{path}, line {header.line}", "TK201")
-    return header._replace(names=names)
+    validate_columns(_column_names(header), f"{path}, line {header.line}", "TK201")
+    has_only_returns = b"\n" not in head and b"\r" in head
+    return header, Text(path, with_line_feeds(read_bytes(path)) if has_only_returns else None)
+
+
+def _column_names(header: Header) -> list[str]:
+    return [name or f"column {place}" for place, name in enumerate(header.names, 1)]
 
 
 def _read_rows(text: Text, header: Header, fields: dict[str, Field], rejects: Ledger) -> Int64:
     """Adds all rows to the fields, and returns their lines."""
 
     def split(piece: Piece) -> tuple[list[tuple[pa.Array, Any]], Int64, OddLines]:
-        try:
-            table, lines, odd = split_rows(piece, header, rejects.source)
-        except MemoryError:  # Arrow's is one of its own errors too.
-            raise
-        except pa.ArrowException as error:
-            raise wrong_format(text.path, NAME, str(error).splitlines()[0], f"a table such as\n{EXAMPLE}") from None
+        table, lines, odd = split_rows(piece, header, rejects.source)
         columns = [cells.chunk(0) if cells.num_chunks == 1 else cells.combine_chunks() for cells in table.columns]
+        if CSV_ESCAPED in header.names:
+            columns = [spreadsheet.unescape(cells) for cells in columns]
         pairs = zip(fields.values(), columns, strict=True)
         return [(cells, _convert(field, cells, text.size)) for field, cells in pairs], lines, odd
 
@@ -147,10 +192,11 @@ def _read_rows(text: Text, header: Header, fields: dict[str, Field], rejects: Le
     for columns, lines, odd in parallel_stream(split, text.pieces(between_rows(header))):
         numbers.append(narrow(lines))
         others.append(odd)
-        for (name, field), (cells, batch) in zip(fields.items(), columns, strict=True):
-            if batch is None and name.endswith("time_ns"):
-                cells = pc.if_else(pc.match_substring_regex(cells, NO_TIME), None, cells)
-            _add(field, cells, batch)
+        for field, (cells, batch) in zip(fields.values(), columns, strict=True):
+            if batch is None and isinstance(field, Values) and field.want in (Type.INT, Type.FLOAT):
+                _add_numbers(field, cells, header.notation)
+            else:
+                _add(field, cells, batch)
     account_for(others, header, rejects)
     return np.concatenate(numbers, dtype=np.int64)
 
@@ -181,21 +227,25 @@ def _read_metadata(cells: Column, lines: Int64, metadata: Metadata) -> None:
 
 def _type(name: str) -> Type | None:
     field = find_field(name)
-    return Type.TEXT if name == CSV_METADATA else None if field is None else field.type
+    return Type.TEXT if name in (CSV_METADATA, VALUE_SPELLING) else None if field is None else field.type
 
 
 def _collector(name: str, bad: Bad) -> Field:
     """Returns what collects a column. One of unknown type is collected as integers or strings, and then inferred."""
     if name in VECTORS:
         return Clocks(bad)
-    return Objects(TRANSACTION, bad) if name == "txn" else Values((_type(name) or Type.TEXT_OR_INT).value, bad)
+    if name == "txn":
+        return Objects(TRANSACTION, bad)
+    return Values((_type(name) or Type.TEXT_OR_INT).value, bad, is_time=name.endswith("_ns"))
 
 
 def _convert(field: Field, cells: pa.Array, size: int) -> Any:
     """Converts cells in bulk for `_add`, or returns None. size: that of the file."""
     want = field.want if isinstance(field, Values) else None
-    if want in (Type.INT, Type.TEXT_OR_INT) and (numbers := _plain_integers(cells)) is not None:
-        return Batch(numbers)
+    if want in (Type.INT, Type.TEXT_OR_INT) and (numbers := plain_integers(cells)) is not None:
+        return Batch(_narrowed(numbers))
+    if want == Type.INT:
+        return None
     if want in (Type.TEXT, Type.TEXT_OR_INT):
         encoded = cells.dictionary_encode()
         return Batch(pa.DictionaryArray.from_arrays(_narrowed(encoded.indices), encoded.dictionary, safe=False))
@@ -211,21 +261,15 @@ def _add(field: Field, cells: pa.Array, batch: Any) -> None:
         field.add(_parse_cells(cells, lambda row, text: field.bad(field.count + row, text)))
 
 
-def _plain_integers(cells: pa.StringArray) -> pa.Array | None:
-    """Converts cells if there are some and all are integers that would be written in the same way again."""
-    _, offsets, data = cells.buffers()
-    bounds = np.frombuffer(offsets, np.int32)[cells.offset :][: len(cells) + 1]
-    text = np.frombuffer(data or b"", np.uint8)[: bounds[-1]]
-    if bounds[0] == bounds[-1] or text[bounds[0] :].max() > ord("9") or text[bounds[0] :].min() < ord("-"):
-        return None
-    try:
-        numbers = cells.cast(pa.int64())
-    except pa.ArrowInvalid:
-        return None
-    first = text.take(bounds[:-1], mode="clip")
-    signed = np.flatnonzero(first == ord("-"))
-    first[signed] = text.take(bounds[signed] + 1, mode="clip")
-    return None if ((first == ord("0")) & (np.diff(bounds) > 1)).any() else _narrowed(numbers)
+def _add_numbers(field: Values, cells: pa.Array, notation: Notation | None) -> None:
+    """Adds numbers that are not plainly written."""
+    is_absent = pc.match_substring_regex(cells, f"^$|{NO_TIME}" if field.is_time else "^$|^null$")
+    cells = pc.if_else(is_absent, None, cells)
+    cells = without_separators(cells, notation)
+    if field.want == Type.FLOAT or (numbers := parse_integers(cells)) is None:
+        field.add(cells.to_pylist())
+    else:
+        field.extend(Batch(numbers))
 
 
 def _narrowed(numbers: pa.Array) -> pa.Array:
@@ -272,26 +316,20 @@ def _all_match(cells: pa.Array, expression: str) -> bool:
 
 
 def _parse_cells(cells: pa.Array, bad: Bad) -> list[Any]:
-    """Parses cells as JSON. Empty cells give None, and NaN and infinities give strings."""
+    """Parses cells as JSON. Empty cells give None."""
     parsed: list[Any] = []
+    needs_care = matching(cells, json_cells.NOT_FOR_ORJSON).tolist()
     for row, text in enumerate(cells.to_pylist()):
         try:
-            parsed.append(None if text is None else _WORDS[text] if text in _WORDS else orjson.loads(text))
-        except ValueError:
+            value = orjson.loads(_WORDS.get(text, text) or "null")
+            parsed.append(exact_json.loads(text) if needs_care[row] and text else value)
+        except (ValueError, RecursionError):
             parsed.append(None)
             bad(row, text)
     return parsed
 
 
-_WORDS = {
-    "nan": "NaN",
-    "inf": "Infinity",
-    "-inf": "-Infinity",
-    "TRUE": True,
-    "True": True,
-    "FALSE": False,
-    "False": False,
-}
+_WORDS = {"TRUE": "true", "True": "true", "FALSE": "false", "False": "false"}
 
 
 FORMAT = Format(

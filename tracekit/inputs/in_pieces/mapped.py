@@ -14,8 +14,8 @@ from tracekit.base.statements import Assumed
 from tracekit.formats.accounting import sample
 from tracekit.formats.excerpt import Excerpt, not_in_pieces
 from tracekit.formats.leftovers import MAX_MODELS, mask
-from tracekit.formats.native.csv_rows import Header, between_rows
 from tracekit.formats.pieces import after_last_line
+from tracekit.formats.tables.csv_rows import Header, between_rows
 from tracekit.formats.text import DELIMITERS, HEAD, slices
 from tracekit.inputs.in_pieces.block import Block
 from tracekit.inputs.in_pieces.context import first_and_last
@@ -73,7 +73,7 @@ class Mapped(Dialect):
         delimiter = self.mapping.layout.delimiter or max(
             DELIMITERS, key=(context or data)[:HEAD].decode("latin-1").count
         )
-        return between_rows(Header(0, delimiter if delimiter.isascii() else ",", [], False))(data)
+        return between_rows(Header(0, delimiter if delimiter.isascii() else ",", [], padded=True))(data)
 
     def lookahead(self, size: int) -> int:
         """A call's computed end is moved if the next call of its process seems to start before it."""

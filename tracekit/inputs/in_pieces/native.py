@@ -9,10 +9,11 @@ import numpy as np
 
 from tracekit.formats.excerpt import Excerpt, not_in_pieces
 from tracekit.formats.native import recording, recording_csv
-from tracekit.formats.native.csv_rows import MAX_HEADER, between_rows, find_header
-from tracekit.formats.native.json_lines import parse_object
 from tracekit.formats.native.log_metadata import NativeLog
+from tracekit.formats.native.recording_csv import MAX_HEADER, find_header
 from tracekit.formats.pieces import after_last_line
+from tracekit.formats.tables.csv_rows import between_rows
+from tracekit.formats.tables.json_rows import parse_object
 from tracekit.formats.text import MAX_TITLE_LINES, as_utf8
 from tracekit.inputs.in_pieces.block import Block
 from tracekit.inputs.in_pieces.dialect import Dialect, Reading

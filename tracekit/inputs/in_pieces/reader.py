@@ -15,8 +15,8 @@ import numpy as np
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.compression import decompressed
 from tracekit.formats.excerpt import not_in_pieces
-from tracekit.formats.native.json_lines import parse_object
 from tracekit.formats.pieces import after_last_line
+from tracekit.formats.tables.json_rows import parse_object
 from tracekit.formats.text import (
     HEAD,
     MAX_FIRST_LINE,

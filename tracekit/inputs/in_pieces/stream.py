@@ -116,11 +116,22 @@ class Stream:
         kept, self.rows = rows + self.rows, self.rows + len(piece)
         return replace(once, seq=seq, columns=columns, kept=kept)
 
+    def _changed_columns(self, reading: Reading, earlier: Int64) -> list[str]:
+        """Returns the columns in which the earlier events differ from when they were first read."""
+        again = digests(reading.trace, earlier, reading.made_up)
+        changed = [name for name in {**self.digests, **again} if self.digests.get(name) != again.get(name)]
+        if {"value", "txn"}.isdisjoint(changed):
+            return changed
+        from tracekit.history.numerals import settle_numerals
+
+        # A state that tracekit 0.1.0 saved has the digests of canonical numbers.
+        again = digests(settle_numerals(reading.trace, are_numbers=True), earlier, reading.made_up)
+        return [name for name in changed if self.digests.get(name) != again.get(name)]
+
     def _doubts(self, reading: Reading, block: Block, excerpt: Excerpt) -> Iterable[Guess]:
         """Yields a guess for each sign that the whole log would be read differently."""
         place = f"{block.file}:{excerpt.own.start + block.shift}"
-        again = digests(reading.trace, _rows_of(reading, np.arange(1, excerpt.own.start)), reading.made_up)
-        changed = [name for name in {**self.digests, **again} if self.digests.get(name) != again.get(name)]
+        changed = self._changed_columns(reading, _rows_of(reading, np.arange(1, excerpt.own.start)))
         for name in ["kind"] if "kind" in changed else changed:
             evidence = f"the lines from {place} on change how earlier lines are read"
             what = "those lines are different events" if name == "kind" else f"those lines have a different `{name}`"

@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Bool, order_by
-from tracekit.formats.times import as_typed, nanoseconds
+from tracekit.formats.times import nanoseconds
 from tracekit.formats.words import split_words
 from tracekit.history.models import MODELS
 from tracekit.history.models.objects import COUNTING
@@ -34,6 +34,7 @@ from tracekit.mappings.drafts.guesses import (
 from tracekit.mappings.drafts.log_columns import LogColumns, Source, Tables, assignment
 from tracekit.mappings.statements import BOUNDS
 from tracekit.mappings.templates import MEANING
+from tracekit.mappings.timing import written_times
 
 KNOWN_CALLS = {
     *CALLS.values(),
@@ -336,7 +337,7 @@ class _Calls:
 
     def in_ns(self, path: str, like: str = "") -> Any:
         """Converts a column of times to ns, using its own unit or that of the column `like`."""
-        column = as_typed(self.log.table.column(path), self.log.table.decimal_comma)
+        column = written_times(self.log.table.column(path), self.log.table)
         times = nanoseconds(column, self.log.units[like or path])
         return np.append(times.to_numpy(zero_copy_only=False).astype(np.float64), np.nan)[column.codes]
 

@@ -10,7 +10,13 @@ from typing import Any
 
 import pyarrow as pa
 
-from tracekit.formats.times import NO_TIME, nanoseconds
+from tracekit.formats.numbers import (
+    EITHER_MARK,
+    in_plain_notation,
+    may_have_separators,
+    notation_of,
+)
+from tracekit.formats.times import NO_TIME, nanoseconds, without_exponent
 from tracekit.formats.values import Values
 from tracekit.formats.words import WORDS, split_words
 
@@ -154,6 +160,10 @@ def rank(path: str, role: str) -> int | None:
     return min(inside) + len(names) + depth if inside and ("." not in role or role == "lock.name") else None
 
 
+NOT_MEASURED = re.compile(
+    r"(?i)#[\w/]+[!?]|#+|err:\d+|[(\[]?(?:in )?(?:[nuµm]?s(?:ecs?)?|(?:nano|micro|milli)?seconds|utc|iso ?8601)[)\]]?"
+)
+"""Matches a spreadsheet's error, or a cell in a row of units."""
 TIMES = (
     *((rf"{date}\d\d?:\d\d:\d\d{digits} [AP]M", f"{day}%I:%M:%S{fraction} %p")
       for date, day in ((r"\d{4}-\d\d-\d\d ", "%Y-%m-%d "), ("", ""))
@@ -182,9 +192,18 @@ def is_since_1970(number: str) -> bool:
     return any(re.fullmatch(expression, number) for expression, _ in TIMES)
 
 
+def plain_numbers(texts: Iterable[str]) -> list[str]:
+    """Returns the cells of a column of times, without exponents, separators, and the cells that hold no time."""
+    cells = [text for text in texts if text and not re.match(NO_TIME, text) and not NOT_MEASURED.fullmatch(text)]
+    column = pa.array(cells, pa.string())
+    if may_have_separators(column):  # If 1,500 may be a fraction, the unit must leave room for one.
+        cells = in_plain_notation(column, notation_of(column, EITHER_MARK) or EITHER_MARK).to_pylist()
+    return [re.sub(r"^(\d{16,})\.0+$", r"\1", without_exponent(cell)) for cell in cells]
+
+
 def unit_of(path: str, texts: Iterable[str]) -> str | None:
     """Returns the unit of a column of times or durations, or None if its values are neither."""
-    sample = [text for text in texts if text and not re.match(NO_TIME, text)][:50]
+    sample = plain_numbers(texts)[:50]
     units = [unit for look, unit in TIMES if sum(bool(re.fullmatch(look, t)) for t in sample) > 0.8 * len(sample)]
     if units:
         return min(units, key=partial(_misfit, sample)) if len(units) > 1 else units[0]

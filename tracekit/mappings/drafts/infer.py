@@ -20,6 +20,8 @@ from tracekit.base.arrays import difference
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import ErrorKind, TracekitError
+from tracekit.formats.tables.json_rows import parse_object
+from tracekit.formats.tables.table import Needs, Table
 from tracekit.formats.text import (
     DELIMITERS,
     MAX_TITLE_LINES,
@@ -41,7 +43,7 @@ from tracekit.mappings.drafts.shapes import JSON, columns_of, keys_of, patterns_
 from tracekit.mappings.drafts.writer import Writer
 from tracekit.mappings.mapped import read_with
 from tracekit.mappings.mapping import UNSAVED, Layout, MappingFile, parse_mapping
-from tracekit.mappings.rows import FILE, PAIRS, PATH, Table, read_table, stem
+from tracekit.mappings.rows import FILE, PAIRS, PATH, read_table, stem
 from tracekit.mappings.runner_headers import announces_test, strip_headers
 from tracekit.mappings.shipped import FORMATS
 from tracekit.trace.columns import matching, numbers_of
@@ -283,7 +285,7 @@ def _with_layout(
     if layout.kind == "csv" and not layout.columns:  # keep only the first header
         logs = [logs[0], *(log.removeprefix(logs[0].partition(b"\n")[0]) for log in logs[1:])]
     data = b"\n".join(logs)
-    table = read_table(data, layout, files[0], paths, Rejects(""))
+    table = read_table(data, layout, files[0], Needs(paths), Rejects(""))
     if not len(table):
         return None
     top = [DRAFTED, *_remove_absent(table)]
@@ -328,7 +330,11 @@ def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str
     """Returns the log's possible layouts, each as TOML with the paths of its columns if they may be nested."""
     some = lines[:SAMPLE]
     if lines[0].lstrip()[:1] in ("[", "{") or sum(line.lstrip()[:1] == "{" for line in some) * 2 > len(some):
-        texts = read_table("\n".join(lines).encode(), Layout("jsonl"), path, [], Rejects("")).texts[:SAMPLE].to_pylist()
+        texts = (
+            read_table("\n".join(lines).encode(), Layout("jsonl"), path, Needs(), Rejects(""))
+            .texts[:SAMPLE]
+            .to_pylist()
+        )
         objects = [row for text in texts if isinstance(row := _json(text), dict)]
         if objects:
             return [([], list(dict.fromkeys(path for row in objects for path in _paths(row)))[:PATHS])]
@@ -394,7 +400,7 @@ def _json(text: str | bytes) -> Any:
     try:
         return orjson.loads(text)
     except orjson.JSONDecodeError:
-        return None
+        return parse_object(text.encode() if isinstance(text, str) else text)
 
 
 def _paths(row: Mapping[str, Any], before: str = "", depth: int = 0) -> Iterator[str]:

@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, shorten
+from tracekit.formats.tables.table import Table
 from tracekit.formats.values import Values
 from tracekit.mappings.drafts.guesses import (
     UNIT_WORDS,
@@ -23,6 +24,7 @@ from tracekit.mappings.drafts.guesses import (
     is_named,
     is_since_1970,
     meaning,
+    plain_numbers,
     rank,
     unit_of,
     words,
@@ -30,7 +32,7 @@ from tracekit.mappings.drafts.guesses import (
 from tracekit.mappings.drafts.shapes import PROCESS
 from tracekit.mappings.events import CLIENT
 from tracekit.mappings.mapped import count_values
-from tracekit.mappings.rows import FILE, Table
+from tracekit.mappings.rows import FILE
 from tracekit.mappings.templates import MEANING, Template
 
 PathT = TypeVar("PathT", bound=str | None)
@@ -223,14 +225,14 @@ class LogColumns:
         for path in (path for path, unit in units.items() if unit in UNIT_WORDS):
             if is_named(path, "duration") and words(path)[-1] not in UNIT_WORDS and clock != "ns":
                 # The unit is not given, so choose the one in which a typical call has a plausible length.
-                numbers = (re.match(r"\d{1,19}(\.\d+)?", text) for text in texts[path])
+                numbers = (re.match(r"\d{1,19}(\.\d+)?", text) for text in plain_numbers(texts[path]))
                 typical = np.median([float(number[0]) for number in numbers if number] or 1)
                 units[path] = "s" if 0 < typical < 1 else "ms" if typical < 100_000 else "ns"
         return units
 
     def has_guessed_unit(self, path: str) -> bool:
         """Whether a column has plain numbers, and neither its name nor their size shows the unit."""
-        texts = self.examples(path)
+        texts = plain_numbers(self.examples(path))
         is_plain = all(re.fullmatch(r"-?[\d.]+", text) and not is_since_1970(text) for text in texts)
         return path in self.units and is_plain and not UNIT_WORDS.keys() & words(path)[-1:]
 

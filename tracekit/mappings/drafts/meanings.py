@@ -20,6 +20,7 @@ from tracekit.mappings.drafts.log_columns import ONLY_EVENTS, LogColumns, Tables
 from tracekit.mappings.drafts.protocol_columns import Fields
 from tracekit.mappings.drafts.sentences import Reader, Sentence, mine, sentences_of, unread
 from tracekit.mappings.drafts.snapshots import snapshots
+from tracekit.mappings.rows import add_templates
 from tracekit.mappings.templates import MEANING
 from tracekit.trace.run import DEFAULTS
 
@@ -130,7 +131,7 @@ def _views(
     for column, sentences in messages.items():
         if templates := mine(sentences, read) if read else []:
             table = log.table.take(np.arange(len(log.table)))
-            slots = [name for name in table.add_templates(column, templates) if table.column(name).present.any()]
+            slots = [name for name in add_templates(table, column, templates) if table.column(name).present.any()]
             used = log.used | {MEANING} | (set() if is_named(column, "raft.role") else {column})
             paths = list(dict.fromkeys([*log.paths, *slots]))
             if MEANING in slots:

@@ -19,6 +19,7 @@ from tracekit.mappings.drafts.log_columns import Doubt, LogColumns, Tables, inli
 from tracekit.mappings.drafts.meanings import CALLS, Subject, Subjects, subjects_about
 from tracekit.mappings.mapped import mapped_columns
 from tracekit.mappings.mapping import UNSAVED, MappingFile, parse_mapping
+from tracekit.mappings.rows import add_templates
 from tracekit.mappings.templates import MEANING, UNFITTED
 from tracekit.mappings.unmapped import with_content
 from tracekit.trace.columns import matching
@@ -166,7 +167,7 @@ class Parts:
         """Finds for each part a condition that selects its rows, and none of the others'."""
         table = self.log.table.take(np.arange(len(self.log.table)))
         for column, templates in parse_mapping(_joint_templates(parts, self.layout), UNSAVED).layout.templates.items():
-            table.add_templates(column, templates)
+            add_templates(table, column, templates)
         log = replace(self.log, table=table)
         conditions = []
         for part in parts:

@@ -13,10 +13,10 @@ from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import MAY_BE_TORN, Trace, having
+from tracekit.trace.trace import MAY_BE_TORN, VALUE_SPELLING, Trace, having
 
 Rows = Callable[[Trace], Bool]
-COMMON = ("name", "message", "peer", "index", "true_time_ns", "time_ns", "source", "line", MAY_BE_TORN)
+COMMON = ("name", "message", "peer", "index", "true_time_ns", "time_ns", "source", "line", MAY_BE_TORN, VALUE_SPELLING)
 """The columns that name, order and locate events."""
 
 

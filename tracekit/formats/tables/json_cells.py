@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable
 from functools import partial
 from typing import Any, NamedTuple
@@ -12,40 +11,34 @@ import orjson
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from tracekit.base import exact_json
 from tracekit.base.arrays import Bool, Int8, Int64, inverse_permutation
+from tracekit.base.exact_json import UNUSUAL_NUMBER
 from tracekit.formats.json_columns import Source, narrow
 from tracekit.history.canonical import json_text
 from tracekit.kernels import edn
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.json_values import ABSENT, NULL, REFUSED, STRING
-from tracekit.trace.columns import numbers_of
+from tracekit.trace.columns import matching, numbers_of
 
 BULK_FROM = 1 << 20
 """Shorter files are parsed value by value, which is faster than loading the kernels."""
 MAX_CELLS = 1 << 23
 """Objects are not split in bulk if their number times that of their different keys exceeds this."""
-ZEROS = bytes.maketrans(b"123456789", b"0" * 9)
-
-
-def has_long_number(data: bytes) -> bool:
-    """Whether a text may have an integer beyond 64 bits, which orjson would round."""
-    return b"0" * 20 in data.translate(ZEROS)
-
-
-def loads_exactly(data: bytes) -> Any:
-    """Parses valid JSON, keeping integers of any size."""
-    return json.loads(data) if has_long_number(data) else orjson.loads(data)
+NOT_FOR_ORJSON = rf"\d{{20}}|-\d{{19}}|{UNUSUAL_NUMBER}"
+"""Finds the numbers that orjson may round or respell."""
 
 
 class JsonText:
-    """A text with JSON in it. work: as for `kernels`. loads: parses the values that the kernels do not convert."""
+    """A text with JSON in it. work: as for `kernels`."""
 
-    def __init__(self, data: Any, work: int, loads: Callable[[bytes], Any]) -> None:
-        self.data, self.work, self.loads = data, work, loads
+    def __init__(self, data: Any, work: int) -> None:
+        self.data = data
+        self.work = work
         self.kernel = kernels("json_values", work)
         self.source = Source(data, edn.VALID_JSON, kernels("edn", work), str)
 
-    def objects(self, spans: Int64) -> Table | None:
+    def objects(self, spans: Int64) -> Members | None:
         """Splits the objects in some byte ranges. Returns None if they have too many keys, or spell one in two ways."""
         rows, room, known = len(spans), 8, -1
         while known < 0:
@@ -55,8 +48,10 @@ class JsonText:
             keys, good = np.zeros((room + 1, 5), np.int64), np.empty(rows, np.bool_)
             kind, cells = np.zeros((room, rows), np.int8), np.empty((room, rows, 3), np.int64)
             known = self.kernel.members(self.data, self.source.words, spans, self.source.stack, keys, good, kind, cells)
+        if not good.all():
+            kind[:known, ~good] = ABSENT
         names = {orjson.loads(self.data[start:end]): key for key, (start, end) in enumerate(keys[:known, :2].tolist())}
-        return Table(self, names, good, kind[:known], cells) if len(names) == known else None
+        return Members(self, names, good, kind[:known], cells) if len(names) == known else None
 
     def values(self, spans: Int64, listed: bool) -> tuple[Int64, Int8, Int64]:
         """Returns what the kernel `elements` finds."""
@@ -66,7 +61,7 @@ class JsonText:
         return counts, kind[:total], cells[:total]
 
 
-class Table(NamedTuple):
+class Members(NamedTuple):
     """Objects that are split by key. names: the keys' numbers, in order of appearance. The rest is the kernel's."""
 
     text: JsonText
@@ -114,7 +109,7 @@ class Cells(NamedTuple):
         """Reads a value from each string that is not null. Returns None unless the kernel accepts them all."""
         _, offsets, data = strings.buffers()
         bounds = np.frombuffer(offsets, np.int32)[strings.offset :][: len(strings) + 1].astype(np.int64)
-        text = JsonText(data.to_pybytes() if data else b"", work, orjson.loads)
+        text = JsonText(data.to_pybytes() if data else b"", work)
         _, kind, cells = text.values(np.stack([bounds[:-1], bounds[1:]], axis=1), listed=False)
         kind[numbers_of(strings.is_null())] = ABSENT
         return None if (kind == REFUSED).any() else cls.of(text, kind, cells)
@@ -166,13 +161,19 @@ class Cells(NamedTuple):
         spans[:, 1] -= is_string
         return self.coded(self.text.source.gather(spans), _unescaped)
 
-    def canonical(self) -> pa.DictionaryArray:
-        """Converts values of any type to canonical JSON."""
+    def texts(self) -> pa.StringArray:
+        """Returns each row's JSON as it is written, or null."""
+        texts = self.text.source.gather(self.spans).cast(pa.string())
+        return texts if len(texts) == len(self.present) else texts.take(self.array(np.arange(len(texts))))
+
+    def canonical(self, *, exact: bool = False) -> pa.DictionaryArray:
+        """Converts values of any type to canonical JSON. exact: numbers keep their spelling."""
         spans = self.spans
-        kind, _, texts = self.text.source.canonical(spans, as_numbers=False)
+        kind, _, texts = self.text.source._replace(exact=exact).canonical(spans, as_numbers=False)
         if len(texts) < len(kind):
             encoded = self.text.source.gather(spans[kind == edn.OTHER]).dictionary_encode()
-            others = pa.array(map(json_text, _parse_all(encoded.dictionary, self.text.loads)), pa.large_string())
+            write = exact_json.dumps if exact else json_text
+            others = pa.array(map(write, _parse_all(encoded.dictionary)), pa.large_string())
             order = inverse_permutation(np.argsort(kind, kind="stable"))
             texts = pa.concat_arrays([texts, others.take(encoded.indices)]).take(order)
         return self.coded(texts)
@@ -181,6 +182,11 @@ class Cells(NamedTuple):
         """Splits lists. Returns how many elements each row has, and all the elements."""
         counts, kind, cells = self.text.values(self.spans, listed=True)
         return self.spread(counts), Cells.of(self.text, kind, cells)
+
+    def of_kind(self, kind: int) -> Cells:
+        """Keeps the values of one type."""
+        is_kept = self.kind == kind
+        return Cells(self.text, self.spread(is_kept), self.kind[is_kept], self.cells[is_kept])
 
     def at(self, rows: Int64, exists: Bool) -> Cells:
         """Returns the values in some rows, but none where `exists` is false. Those rows are not looked at."""
@@ -191,11 +197,12 @@ class Cells(NamedTuple):
 
     def parsed(self) -> list[Any]:
         """Returns each row's value as a Python object, or None."""
-        take = partial(next, iter(_parse_all(self.text.source.gather(self.spans), self.text.loads)))
+        take = partial(next, iter(_parse_all(self.text.source.gather(self.spans))))
         return [take() if is_present else None for is_present in self.present.tolist()]
 
 
-def _parse_all(texts: pa.Array, loads: Callable[[bytes], Any]) -> list[Any]:
+def _parse_all(texts: pa.Array) -> list[Any]:
+    loads = exact_json.loads if matching(texts, NOT_FOR_ORJSON).any() else orjson.loads
     values: list[Any] = loads(b"[%b]" % b",".join(texts.cast(pa.large_binary()).to_pylist()))
     return values
 

@@ -13,6 +13,8 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64
 from tracekit.base.nesting import NestingError
+from tracekit.errors import TracekitError
+from tracekit.formats.text import joined_lines
 from tracekit.trace.columns import numbers_of
 
 _DECODER = json.JSONDecoder()
@@ -22,18 +24,22 @@ _NEXT_RECORD = re.compile(r'\n(?=[ \t]*[{\[]|[^\s}"])|(?<=\}),\s*(?=\{)|\Z')
 _STRING_OR_ARRAY = re.compile(r'"(?:[^"\\]++|\\.)*+"|\[(?=\s*\{)')
 
 
-def split_documents(lines: Int64, texts: pa.Array, names: Collection[str]) -> tuple[Int64, pa.Array] | None:
+def split_documents(lines: Int64, texts: pa.Array, names: Collection[str], at: str) -> tuple[Int64, pa.Array] | None:
     """Returns every record with its line, or None if the text is JSON Lines. Text that is not JSON is a record too.
 
     names: the keys that a row may have. An object with none of them stands for the rows in its arrays.
 
-    Raises NestingError if a record is too deep to tell whether it has rows inside.
+    Raises TracekitError TK117 if a record is too deep to tell whether it has rows inside.
     """
     if not len(texts) or not _has_documents(texts, names):
         return None
     written = [line.rstrip("\n") for line in texts.to_pylist()]
     text = "\n".join(written)
-    ranges = list(_pieces(text, 0, names))
+    try:
+        ranges = list(_pieces(text, 0, names))
+    except NestingError as error:
+        hint = "write one event on each line, for example with jq -c"
+        raise TracekitError("TK117", str(error), at=at, help=hint) from None
     if len(ranges) == 1 and not names:
         ranges = list(_rows_inside(text, *ranges[0], _keys_of_only_array(_parse(text[slice(*ranges[0])])))) or ranges
     pieces = [text[start:end] for start, end in ranges]
@@ -41,6 +47,11 @@ def split_documents(lines: Int64, texts: pa.Array, names: Collection[str]) -> tu
         return None
     ends = np.cumsum([len(line) + 1 for line in written])
     return lines[np.searchsorted(ends, [start for start, _ in ranges], side="right")], pa.array(pieces, texts.type)
+
+
+def one_per_line(records: pa.Array) -> bytes:
+    """Returns records as JSON Lines. A carriage return is white space between values, and an error within a string."""
+    return joined_lines(pc.replace_substring(records, "\n", "\r"))
 
 
 def _has_documents(texts: pa.Array, names: Collection[str]) -> bool:

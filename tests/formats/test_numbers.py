@@ -1,0 +1,97 @@
+"""Times and counters mean the same however they are written, in own formats, mappings and drafts."""
+
+import json
+
+import pytest
+
+import tracekit
+from tests.inputs.support import events, run, save
+from tracekit.formats.numbers import parse_integer
+
+pytestmark = pytest.mark.usefixtures("in_own_folder")
+
+SPELLINGS = {
+    "plain": str,
+    "zero fraction": "{}.0".format,
+    "exponent": lambda number: f"{number:.7E}",
+    "commas": "{:,}".format,
+    "commas and fraction": "{:,}.00".format,
+    "points": lambda number: f"{number:,}".replace(",", "."),
+    "narrow spaces": lambda number: f"{number:,}".replace(",", "\u202f"),
+    "apostrophes": lambda number: f"{number:,}".replace(",", "'"),
+}
+NUMBERS = [950, 1050, 1_234_567]
+EVENTS = '[event]\nprocess = "process"\nkind = "kind"\ntime_ns = "time_ns"\nlamport = "lamport"\n'
+CALLS = """[csv]
+[operation]
+process = "client"
+f = "op"
+key = "key"
+argument = "value"
+answer = "value"
+start = { column = "start_ms", unit = "ms" }
+duration = { column = "took_ms", unit = "ms" }
+"""
+
+
+def calls(starts, durations, read):
+    made = ["a,put,x,oak", "a,put,x,elm", f"b,get,x,{read}"]
+    rows = [f'{call},"{start}","{took}"\n' for call, start, took in zip(made, starts, durations, strict=True)]
+    return "".join(["client,op,key,value,start_ms,took_ms\n", *rows])
+
+
+@pytest.mark.parametrize("spell", SPELLINGS.values(), ids=SPELLINGS)
+def test_every_reader_parses_every_spelling(spell):
+    rows = [{"process": "a", "kind": "internal", "time_ns": spell(n), "lamport": spell(n)} for n in NUMBERS]
+    table = ["\t".join(rows[0]), *("\t".join(row.values()) for row in rows), ""]
+    save({"a.csv": "\n".join(table), "a.jsonl": "".join(json.dumps(row) + "\n" for row in rows)})
+    save({"csv.toml": f"[csv]\n{EVENTS}", "json.toml": EVENTS})
+    for file, mapping in [("a.csv", None), ("a.csv", "csv.toml"), ("a.jsonl", None), ("a.jsonl", "json.toml")]:
+        trace = tracekit.read_trace(file, mapping)
+        assert [trace.get(name).values.tolist() for name in ("time_ns", "lamport")] == [NUMBERS] * 2, (file, mapping)
+
+
+@pytest.mark.parametrize("spell", SPELLINGS.values(), ids=SPELLINGS)
+def test_a_draft_finds_times_in_every_spelling(spell):
+    for read, expected in (("elm", 0), ("oak", 1)):
+        save({"a.csv": calls(map(spell, NUMBERS), ["8.1e-05", "1.25E+01", "4"], read)})
+        assert run("analyze a.csv")[0] == expected
+
+
+@pytest.mark.parametrize("mapping", [None, "m.toml"])
+def test_a_huge_time_with_a_zero_fraction_keeps_its_digits(mapping):
+    save({"a": '{"process":"a","kind":"internal","lamport":1,"time_ns":1772700000000000001.0}\n', "m.toml": EVENTS})
+    assert tracekit.read_trace("a", mapping).fields(0)["time_ns"] == 1772700000000000001
+
+
+@pytest.mark.parametrize("value", [True, 1.5, "1,5", "1,23", "0x10", "", "1e999", "9" * 20, "1.23457E+18", [1]])
+def test_what_is_not_exactly_an_integer_is_refused(value):
+    assert parse_integer(value) is None
+
+
+@pytest.mark.parametrize("mapping", ["infer", "m.toml"])
+@pytest.mark.parametrize("row", ["c,get,y,fir,5,#DIV/0!", "c,get,y,fir,#VALUE!,1", ",,,,ms,ms", "-,-,-,-,[ms],[ms]"])
+def test_a_cell_that_is_not_a_number_costs_only_its_row(row, mapping):
+    save({"a.csv": calls([100, 200, 300], [4, 4, 4], "oak").replace("\n", f"\n{row}\n", 1), "m.toml": CALLS})
+    trace = tracekit.read_trace("a.csv", mapping)
+    assert (trace.get("time_ns").values[-6:] // 10**6).tolist() == [100, 104, 200, 204, 300, 304]
+    assert {entry.place for entry in trace.set_aside.first} <= {"a.csv:2"}
+    assert run(f"analyze a.csv --from {mapping}")[0] in (1, 3)
+
+
+def test_an_ambiguous_comma_never_decides_the_verdict():
+    save({"a.csv": calls([0, 5000, 5100], ["1,250"] * 3, "oak"), "m.toml": CALLS})
+    code, output = run("analyze a.csv --from m.toml")
+    assert code == 3 and 'decimal = ","' in output
+    for mark, expected in ((".", 0), (",", 1)):
+        save({"m.toml": f'decimal = "{mark}"\n{CALLS}'})
+        assert run("analyze a.csv --from m.toml")[0] == expected
+
+
+def test_times_that_a_spreadsheet_has_rounded_together_do_not_pass():
+    rows = [f"{e['process']},{e['kind']},{e['f']},{e['value'] or ''},1.7727E+18\n" for e in events(stale=True)]
+    save({"a.csv": "".join(["process,kind,f,value,time_ns\n", *rows])})
+    assert run("analyze a.csv")[0] in (1, 3)
+    save({"a.csv": calls(["1.7727E+12"] * 3, [4, 4, 4], "oak"), "m.toml": CALLS})
+    assert run("analyze a.csv")[0] in (1, 3)
+    assert run("analyze a.csv --from m.toml")[0] in (1, 3)
