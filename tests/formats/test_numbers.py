@@ -5,7 +5,7 @@ import json
 import pytest
 
 import tracekit
-from tests.inputs.support import events, run, save
+from tests.inputs.support import run, save
 from tracekit.formats.numbers import parse_integer
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
@@ -79,6 +79,14 @@ def test_a_cell_that_is_not_a_number_costs_only_its_row(row, mapping):
     assert run(f"analyze a.csv --from {mapping}")[0] in (1, 3)
 
 
+@pytest.mark.parametrize(("read", "expected"), [("oak", 1), ("elm", 3)])
+def test_a_call_whose_duration_is_a_formula_error_may_hide_a_violation_but_explains_none(read, expected):
+    save({"a.csv": calls([100, 200, 300], [4, 4, 4], read) + "c,get,x,oak,400,#DIV/0!\n"})
+    code, output = run("analyze a.csv")
+    assert code == expected
+    assert code == 1 or "a.csv:5 has #DIV/0! in place of a time" in output
+
+
 def test_an_ambiguous_comma_never_decides_the_verdict():
     save({"a.csv": calls([0, 5000, 5100], ["1,250"] * 3, "oak"), "m.toml": CALLS})
     code, output = run("analyze a.csv --from m.toml")
@@ -89,9 +97,10 @@ def test_an_ambiguous_comma_never_decides_the_verdict():
 
 
 def test_times_that_a_spreadsheet_has_rounded_together_do_not_pass():
-    rows = [f"{e['process']},{e['kind']},{e['f']},{e['value'] or ''},1.7727E+18\n" for e in events(stale=True)]
-    save({"a.csv": "".join(["process,kind,f,value,time_ns\n", *rows])})
-    assert run("analyze a.csv")[0] in (1, 3)
-    save({"a.csv": calls(["1.7727E+12"] * 3, [4, 4, 4], "oak"), "m.toml": CALLS})
-    assert run("analyze a.csv")[0] in (1, 3)
-    assert run("analyze a.csv --from m.toml")[0] in (1, 3)
+    table = calls(["1.7727E+12"] * 3, [4, 4, 4], "oak").replace("a,put,x,elm", "c,put,x,elm")
+    save({"a.csv": f"{table}d,put,x,ash,1.77269E+12,4\n", "m.toml": CALLS})
+    for option in ("", "--from m.toml"):
+        code, output = run(f"analyze a.csv {option}")
+        assert code == 3 and "a spreadsheet has rounded them" in output
+    save({"a.csv": "process,kind,time_ns\na,internal,1.7727E+18\nb,internal,1.7727E+18\n"})
+    assert tracekit.read_trace("a.csv").set_aside.count == 2

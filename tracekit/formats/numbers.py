@@ -19,6 +19,8 @@ from tracekit.trace.columns import matching
 UNSIGNED = r"(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]{1,3})?"
 """Matches a number without its sign, once its separators are removed."""
 MAX_LENGTH = 400
+FORMULA_ERROR = r"^(?:#[A-Z/0]+[!?]|#{3,}|Err:\d+)$"
+"""Matches what a spreadsheet saves in place of a number that it could not compute, such as ``#DIV/0!``."""
 
 
 class Notation(NamedTuple):
@@ -96,6 +98,12 @@ def _grouped(notation: Notation) -> str:
     separator = f"[{notation.separator}{_GAPS}]"
     mark = "[.,]".replace(notation.separator, "")
     return rf"{_FIRST_GROUP}(?:{separator}\d\d)*(?:{separator}\d{{3}})+(?:{mark}\d+)?{_UNIT}"
+
+
+def are_rounded_together(distinct: pa.Array, rows: int) -> bool:
+    """Whether long numbers were saved as a spreadsheet shows them, such as ``1.7727E+12``, and some became equal."""
+    shortened = r"^\d(?:\.\d{1,6})?[eE]\+(?:09|1\d)$"
+    return 0 < len(distinct) < rows and all(matching(some, shortened).all() for some in (distinct[:1], distinct))
 
 
 def parse_decimal(value: Any) -> Decimal | None:

@@ -10,6 +10,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base import exact_json
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text, plain
@@ -82,7 +83,9 @@ def trace_of_operations(columns: Mapping[str, Values]) -> Trace:
     outcome = outcome.fill_null("ok")
     _require(_among(outcome, get_args(Outcome)), "the outcome is not ok, fail or info")
     start, end, ended = _times(columns["start"], columns["end"])
-    argument, answer = _values(f, _texts(columns["value"], json_text), _texts(columns["answer"], json_text))
+    argument, answer = _values(
+        f, _texts(columns["value"], exact_json.dumps), _texts(columns["answer"], exact_json.dumps)
+    )
 
     # Rows 0 to n are invocations, and n to 2n completions. At equal times, the earlier operation comes first.
     rank = inverse_permutation(order_by(start, ~ended, end))

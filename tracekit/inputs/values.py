@@ -12,9 +12,10 @@ from typing import Any, Protocol
 
 import pyarrow as pa
 
+from tracekit.base import exact_json
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
-from tracekit.history.canonical import json_text, plain
+from tracekit.history.canonical import plain
 from tracekit.history.intervals import REQUIRED, Operation, Values, columns_of, trace_of_operations
 from tracekit.inputs.drafting import how_to_save
 from tracekit.inputs.logs import Logs
@@ -171,7 +172,7 @@ def _as_field(name: str, values: Values) -> pa.Array:
     try:
         if isinstance(values, list):
             if name == "value" and not all(isinstance(value, str | None) for value in values):
-                values = [None if value is None else json_text(plain(value)) for value in values]
+                values = [None if value is None else exact_json.dumps(plain(value)) for value in values]
             elif name == "txn" and not all(isinstance(steps, str | None) for steps in values):
                 values = [None if steps is None else [*map(micro_operation, steps)] for steps in values]
             values = pa.array(values)

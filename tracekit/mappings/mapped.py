@@ -51,7 +51,14 @@ from tracekit.mappings.patterns import Pattern
 from tracekit.mappings.rows import PAIRS, read_table
 from tracekit.mappings.runner_headers import Header, strip_headers
 from tracekit.mappings.templates import UNFITTED
-from tracekit.mappings.timing import INSTANTS, Timeline, guess_unit, written_times
+from tracekit.mappings.timing import (
+    INSTANTS,
+    Timeline,
+    doubt_rounded_times,
+    guess_unit,
+    without_formula_errors,
+    written_times,
+)
 from tracekit.mappings.unmapped import close_account, keep_understood, only_calls, require_events
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, matching, numbers_of
@@ -425,6 +432,11 @@ class _Reader:
     def convert_times(self, source: Source, values: Values) -> Values:
         target, unit = source.target, source.unit or "ns"
         values = written_times(values, self.table, self.guesses) if UNITS.get(unit) else as_typed(values, None)
+        if self.guesses and target in INSTANTS:
+            doubt_rounded_times(source, values, self.guesses)
+        if self.guesses and _ends_call(source, self.guesses.mapping):
+            lines = self.rejects.line_of(self.table.lines)
+            values = without_formula_errors(values, lines, self.rejects.source, self.guesses)
         step = resolution(values, unit) if source.constant is None else 1
         if self.excerpt.is_piece and len(values.distinct):  # A few lines may all have round times.
             finest, name = self.excerpt.memory.setdefault("resolutions", {}), f"{target}:{source.columns}"
@@ -469,6 +481,11 @@ class _Reader:
         if number:
             self.assumed.append(tally.statement(number))
         return Values(filled, values.distinct)
+
+
+def _ends_call(source: Source, mapping: MappingFile) -> bool:
+    """Whether a source is needed only for the end of a call, since its start is logged."""
+    return source.target in ("end", "duration") and any(other.target == "start" for other in mapping.operation)
 
 
 def _fold_kinds(words: Values) -> Values:

@@ -11,6 +11,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64
+from tracekit.base.statements import Assumed
 from tracekit.base.words import duration
 from tracekit.formats import rollovers
 from tracekit.formats.numbers import (
@@ -18,6 +19,8 @@ from tracekit.formats.numbers import (
     DECIMAL_COMMA,
     DECIMAL_POINT,
     EITHER_MARK,
+    FORMULA_ERROR,
+    are_rounded_together,
     may_have_separators,
     notation_of,
 )
@@ -28,7 +31,7 @@ from tracekit.formats.values import Values
 from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.mapping import Source
 from tracekit.trace.columns import matching, numbers_of
-from tracekit.trace.guesses import VIOLATION
+from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess
 
 INSTANTS = ("start", "end", "time_ns")
 UNIT_IN_NAME = re.compile(r"(?:[_. (\[-]|(?<=[a-z])(?=[A-Z]))(?i:(us|ms|s)|(micros|millis|secs?|seconds))[)\]]?$")
@@ -90,6 +93,28 @@ def written_times(times: Values, table: Table, guesses: Guesses | None = None) -
         )
         guesses.add("a comma in a number separates thousands", "assumed", 'decimal = "."', other)
     return as_typed(times, notation or DECIMAL_POINT)
+
+
+def doubt_rounded_times(source: Source, times: Values, guesses: Guesses) -> None:
+    """Times that were rounded together make calls look concurrent, and then any order passes."""
+    if times.is_text and are_rounded_together(times.distinct, int(times.present.sum())):
+        evidence = f"`{source.target}` has times such as {times.labels[0]}"
+        advice = "use the original log, or save the times with all their digits"
+        other = Alternative("a spreadsheet has rounded them", evidence, advice)
+        guesses.made.append(Guess(Assumed.READER, "equal times are exact", "assumed", advice, [other]))
+
+
+def without_formula_errors(ends: Values, lines: Int64, source: str, guesses: Guesses) -> Values:
+    """Leaves the calls open whose end a spreadsheet could not compute. That can hide a violation, but not cause one."""
+    if not ends.is_text or not (is_error := matching(ends.distinct, FORMULA_ERROR)).any():
+        return ends
+    rows = np.append(is_error, False)[ends.codes]
+    for row in np.flatnonzero(rows)[:1]:
+        evidence = f"{source}:{lines[row]} has {ends.distinct[ends.codes[row]]} in place of a time"
+        advice = "correct the cell, or empty it if the call never ended"
+        other = Alternative("it did end", evidence, advice, reverses=(PASS,))
+        guesses.made.append(Guess(Assumed.READER, "a call without an end is still open", "assumed", advice, [other]))
+    return ends.only(~rows)
 
 
 def _with_unit(source: Source, unit: str) -> str:

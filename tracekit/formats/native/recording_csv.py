@@ -29,6 +29,7 @@ from tracekit.formats.native.json_values import TRANSACTION, Batch, Objects, Val
 from tracekit.formats.native.log_metadata import Metadata, NativeLog
 from tracekit.formats.numbers import (
     Notation,
+    are_rounded_together,
     parse_integers,
     without_separators,
 )
@@ -266,6 +267,8 @@ def _add_numbers(field: Values, cells: pa.Array, notation: Notation | None) -> N
     is_absent = pc.match_substring_regex(cells, f"^$|{NO_TIME}" if field.is_time else "^$|^null$")
     cells = pc.if_else(is_absent, None, cells)
     cells = without_separators(cells, notation)
+    if are_rounded_together(cells.drop_null().unique(), len(cells) - cells.null_count):
+        field.is_time = False  # Then numbers that lack digits are skipped.
     if field.want == Type.FLOAT or (numbers := parse_integers(cells)) is None:
         field.add(cells.to_pylist())
     else:

@@ -12,6 +12,7 @@ import pyarrow as pa
 
 from tracekit.formats.numbers import (
     EITHER_MARK,
+    FORMULA_ERROR,
     in_plain_notation,
     may_have_separators,
     notation_of,
@@ -161,7 +162,7 @@ def rank(path: str, role: str) -> int | None:
 
 
 NOT_MEASURED = re.compile(
-    r"(?i)#[\w/]+[!?]|#+|err:\d+|[(\[]?(?:in )?(?:[nuµm]?s(?:ecs?)?|(?:nano|micro|milli)?seconds|utc|iso ?8601)[)\]]?"
+    rf"(?i){FORMULA_ERROR}|[(\[]?(?:in )?(?:[nuµm]?s(?:ecs?)?|(?:nano|micro|milli)?seconds|utc|iso ?8601)[)\]]?"
 )
 """Matches a spreadsheet's error, or a cell in a row of units."""
 TIMES = (
