@@ -11,6 +11,7 @@ import re
 from decimal import Decimal
 from typing import Any, NamedTuple
 
+import numpy as np
 import pyarrow as pa
 
 from tracekit.base.exact_json import EXACT, Numeral
@@ -47,6 +48,9 @@ _NUMBER = re.compile(rf"[-+]?{UNSIGNED}")
 
 def may_have_separators(texts: pa.Array, usual: Notation | None = None) -> bool:
     """Whether the notation matters for some numbers. usual: as for `notation_of`."""
+    text = np.frombuffer(texts.buffers()[2] or b"", np.uint8)
+    if not len(text) or (text.min() > ord(".") and text.max() <= ord("9")):
+        return False
     after_point = r"\d{3}\b" if usual else r"\d{3}[.,]\d"
     return bool(matching(texts.drop_null(), rf"^[-+]?\d+(?:[,{_GAPS}]\d|\.{after_point})").any())
 

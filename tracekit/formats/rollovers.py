@@ -186,9 +186,9 @@ def steps_back(first: Int64, last: Int64, process: Codes, *, local: bool) -> Int
 
 def possible_steps_back(first: Int64, last: Int64, process: Codes, *, local: bool) -> Int64 | None:
     """Does what `steps_back` does without judging the order of the lines. Returns None if there are far too many."""
-    drops = np.append(0, first[:-1] - last[1:])
-    if drops.max() <= 0 and (np.array_equal(first, last) or (np.diff(first) >= 0).all() or (np.diff(last) >= 0).all()):
+    if (first[:-1] <= last[1:]).all() and any((times[:-1] <= times[1:]).all() for times in (first, last)):
         return np.zeros(0, np.int64)
+    drops = np.append(0, first[:-1] - last[1:])
     order = order_by(process)
     back = np.flatnonzero((np.diff(process[order]) == 0) & (last[order[1:]] < first[order[:-1]]))
     if len(back) > MAX_STEPS * 100:

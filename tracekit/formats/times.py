@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from typing import Any
@@ -26,10 +27,11 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bytes, Int64
 from tracekit.base.exact_json import Numeral
+from tracekit.formats.captures import bytes_of
 from tracekit.formats.numbers import Notation, in_plain_notation, parse_decimal
 from tracekit.formats.rollovers import LEAP_YEAR, YEAR, period_of
 from tracekit.formats.values import Values, are_int64, label
-from tracekit.trace.columns import matching, numbers_of
+from tracekit.trace.columns import numbers_of
 
 UNITS = {"ns": 1, "us": 1_000, "ms": 1_000_000, "s": 1_000_000_000, "iso": 0}
 """The units that a mapping can name, in nanoseconds."""
@@ -69,6 +71,9 @@ def nanoseconds(values: Values, unit: str, zone: int | None = None) -> pa.Array:
     """
     if zone:
         return _in_zone(nanoseconds(values, unit), values, unit, zone)
+    if unit == "iso" and values.are_instants:
+        with suppress(pa.ArrowInvalid):
+            return values.distinct.cast(pa.timestamp("ns", values.distinct.type.tz)).cast(pa.int64())
     if unit == "iso":
         times = iso_column(values.distinct if values.is_text else pa.array(values.labels, pa.string()))
         if not times.null_count:
@@ -82,11 +87,17 @@ def nanoseconds(values: Values, unit: str, zone: int | None = None) -> pa.Array:
 
 def as_typed(values: Values, notation: Notation | None) -> Values:
     """Returns a column of times without ``n/a``. If a notation is given, its numbers are rewritten plainly."""
-    if not values.is_text or not (notation or matching(values.distinct, r"^[^\d]").any()):
+    if not values.is_text or not (notation or has_words(values.distinct)):
         return values
     times = values.texts()
     times = pc.if_else(pc.match_substring_regex(times, NO_TIME), None, times)
     return Values.of_texts(in_plain_notation(times, notation) if notation else times)
+
+
+def has_words(texts: pa.Array) -> bool:
+    """Whether some string does not start with a digit."""
+    text, offsets = bytes_of(texts)
+    return bool(len(text)) and bool((text.take(offsets[:-1], mode="clip") - ord("0") > 9).any())
 
 
 def without_exponent(text: str) -> str:
@@ -96,7 +107,8 @@ def without_exponent(text: str) -> str:
 
 def resolution(values: Values, unit: str) -> int:
     """Returns the precision of a column in ns, judged by the longest fraction among its first thousand values."""
-    texts = Values(values.codes, values.distinct[:1000]).labels
+    are_integers = isinstance(values.distinct, pa.Int64Array)
+    texts = Values(values.codes, values.distinct[: 1 if are_integers else 1000]).labels
     endings = (_LAST_DIGITS.search(without_exponent(text[-MAX_LENGTH:])) for text in texts)
     last_field = 60 * 10**9 if "%M" in unit and "%S" not in unit else 10**9
     sizes = (
@@ -115,6 +127,8 @@ def zones_of(values: Values, unit: str) -> set[int | None]:
     """
     if unit != "iso":
         return {None} if "%" in unit and "%z" not in unit else set()
+    if values.are_instants and len(values.distinct):
+        return {0 if values.distinct.type.tz else None}
     if not values.is_text or not len(values.distinct):
         return set()
     lengths = numbers_of(pc.binary_length(values.distinct))
@@ -146,7 +160,7 @@ def _in_zone(times: pa.Array, values: Values, unit: str, zone: int) -> pa.Array:
     """Takes the times that name no zone to be in the given one."""
     if None not in zones_of(values, unit):
         return times
-    if unit != "iso":
+    if unit != "iso" or values.are_instants:
         return pc.subtract(times, zone)
     return pc.if_else(pc.match_substring_regex(values.distinct, _ZONE), times, pc.subtract(times, zone))
 
@@ -270,9 +284,11 @@ def _scale_floats(numbers: NDArray[np.float64], factor: int) -> pa.Array | None:
 
 def _scale_column(distinct: pa.Array | list[Any], factor: int) -> pa.Array | None:
     """Converts numbers, or strings of numbers, all at once. Returns None if some value needs `_convert`."""
-    if isinstance(distinct, list) or not len(distinct):
+    if isinstance(distinct, list | pa.TimestampArray) or not len(distinct):
         return None
     if pa.types.is_integer(distinct.type):
+        if factor == 1:
+            return distinct
         limits = pc.min_max(distinct).as_py()
         return pc.multiply(distinct, factor) if are_int64([n * factor for n in limits.values()]) else None
     if pa.types.is_floating(distinct.type):

@@ -16,7 +16,7 @@ import pyarrow.compute as pc
 from numpy.typing import NDArray
 
 from tracekit.base import exact_json
-from tracekit.base.arrays import Bool
+from tracekit.base.arrays import Bool, Int64
 from tracekit.base.exact_json import EXACT, UNUSUAL_NUMBER, whole
 from tracekit.base.immutable import immutable
 from tracekit.base.nesting import MAX_DEPTH, too_deep
@@ -68,9 +68,9 @@ class Values:
         return cls(_count_present(texts), texts.drop_null().cast(pa.string()))
 
     @classmethod
-    def of_numbers(cls, numbers: pa.Array) -> Values:
-        """Builds a column from int64 or float64. If most differ, as times do, equal ones may get different codes."""
-        if not _varies(numbers):
+    def of_numbers(cls, numbers: pa.Array, *, bulk: bool) -> Values:
+        """Builds a column of numbers. bulk: equal ones get different codes, which saves comparing them."""
+        if not bulk:
             encoded = numbers.dictionary_encode()
             return cls(numbers_of(encoded.indices.fill_null(-1)), encoded.dictionary)
         return cls(_count_present(numbers), numbers.drop_null())
@@ -80,7 +80,7 @@ class Values:
         """Builds a column by parsing JSON. Nulls and ``null`` are absent. bulk: see `of_bulk`. exact: see `parse`."""
         numbers = _numbers(_combine_chunks(texts)) if _varies(texts) else None
         if numbers is not None and (numbers.type == pa.int64() or not exact):
-            return cls.of_numbers(numbers)
+            return cls.of_numbers(numbers, bulk=True)
         strings = cls.of_bulk(texts) if bulk else cls.of_texts(texts)
         strings = strings.only(~strings.among(("null",)))
         if exact and matching(strings.distinct, UNUSUAL_NUMBER).any():
@@ -133,7 +133,7 @@ class Values:
         """The distinct values as Python objects. Whole numbers are integers."""
         if isinstance(self.distinct, list):
             return self.distinct
-        items: list[Any] = self.distinct.to_pylist()
+        items: list[Any] = (spell_instants(self.distinct) if self.are_instants else self.distinct).to_pylist()
         return list(map(whole, items)) if pa.types.is_floating(self.distinct.type) else items
 
     @cached_property
@@ -145,6 +145,19 @@ class Values:
     def is_text(self) -> bool:
         """Whether all values are strings."""
         return not isinstance(self.distinct, list) and bool(pa.types.is_string(self.distinct.type))
+
+    @property
+    def are_instants(self) -> bool:
+        """Whether the values are a table's timestamps. They stand for their spelling in ISO 8601."""
+        return isinstance(self.distinct, pa.TimestampArray)
+
+    def integers(self) -> Int64:
+        """Returns each row's integer, or 0 if it is absent. The array may be shared."""
+        distinct = numbers_of(self.distinct) if len(self.distinct) else np.zeros(0, np.int64)
+        is_in_row_order = (
+            0 < len(self) == len(distinct) and self.codes[0] == 0 and (self.codes[1:] > self.codes[:-1]).all()
+        )
+        return distinct if is_in_row_order else np.append(distinct, 0)[self.codes]
 
     @property
     def present(self) -> Bool:
@@ -164,8 +177,17 @@ class Values:
         """Keeps the values of the given rows, makes the others absent, and drops distinct values that become unused."""
         if rows.all():
             return self
-        codes = np.where(rows, self.codes, -1)
-        used = np.bincount(codes[codes >= 0], minlength=len(self.distinct)) > 0
+        return Values(np.where(rows, self.codes, -1), self.distinct, self.unique).without_unused()
+
+    def without_unused(self) -> Values:
+        """Drops the distinct values that no row has."""
+        codes = self.codes
+        used = np.zeros(len(self.distinct) + 1, np.bool_)
+        for some in (codes[:SAMPLE], codes):
+            used[some] = True
+            if used[:-1].all():
+                return self
+        used = used[:-1]
         table = np.append(np.cumsum(used) - 1, -1).astype(np.int32)
         kept = isinstance(self.distinct, list)
         some = list(compress(self.distinct, used)) if kept else self.distinct.filter(pa.array(used))
@@ -187,7 +209,14 @@ class Values:
             is_wanted = numbers_of(pc.is_in(self.distinct, value_set=pa.array(list(wanted), pa.string())))
         else:
             is_wanted = np.array([text in wanted for text in self.labels], np.bool_)
-        return np.append(is_wanted, False)[self.codes]
+        if is_wanted.all():
+            return self.present
+        if np.count_nonzero(is_wanted) > 4:
+            return np.append(is_wanted, False)[self.codes]
+        rows = np.zeros(len(self), np.bool_)
+        for code in np.flatnonzero(is_wanted).tolist():  # Comparing is ten times as fast as looking up.
+            rows |= self.codes == code
+        return rows
 
     def matching(self, wanted: Collection[str]) -> Bool:
         """Does what `among` does, but ``*`` matches any value."""
@@ -205,6 +234,12 @@ class Values:
         if kinds[0] == kinds[1] and kinds[0] in (pa.string(), pa.int64()):
             return Values(codes, pa.concat_arrays([self.distinct, other.distinct]))
         return Values.of(codes, [*self.items, *other.items])
+
+
+def spell_instants(instants: pa.Array) -> pa.Array:
+    """Writes timestamps in ISO 8601, with all their digits."""
+    texts = pc.replace_substring(instants.cast(pa.timestamp(instants.type.unit)).cast(pa.string()), " ", "T")
+    return pc.binary_join_element_wise(texts, "Z" if instants.type.tz else "", "")
 
 
 def label(value: Any) -> str:
@@ -246,7 +281,10 @@ def _count_present(cells: pa.Array) -> Codes:
     if not cells.null_count:
         return np.arange(len(cells), dtype=np.int32)
     present = numbers_of(cells.is_valid())
-    return np.where(present, np.cumsum(present, dtype=np.int32) - 1, -1).astype(np.int32, copy=False)
+    codes = np.cumsum(present, dtype=np.int32)
+    codes *= present
+    codes -= 1
+    return codes
 
 
 def _mostly_distinct(texts: pa.Array) -> bool:
@@ -259,7 +297,7 @@ def _mostly_distinct(texts: pa.Array) -> bool:
 
 def _encode(texts: pa.Array | pa.ChunkedArray) -> Column:
     """Dictionary-encodes strings. Chunks are combined first, so that they share one dictionary."""
-    column = from_arrow(_combine_chunks(texts))
+    column = from_arrow(texts if pa.types.is_dictionary(texts.type) else _combine_chunks(texts))
     assert isinstance(column, Column) and column.texts is not None, "texts are text"
     return column
 

@@ -28,7 +28,7 @@ from tracekit.inputs.tables import as_file, as_json_lines, is_trace, without_fal
 from tracekit.inputs.thread_order import in_vector_order
 from tracekit.inputs.wrappers import is_wrapped
 from tracekit.registry import format_of_folder
-from tracekit.trace.parquet import MAGIC, Progress, read_parquet, read_table
+from tracekit.trace.parquet import MAGIC, Progress, read_encoded_table, read_parquet
 from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.storage import as_path
 from tracekit.trace.trace import Trace
@@ -103,7 +103,7 @@ def _read_file(file: Path, format: str | Sequence[str] | None, progress: Progres
     if format == NATIVE or (head.startswith(MAGIC) and format in (None, INFER) and _is_native(file, format)):
         traces = [read_parquet(file, progress=progress)]
     elif head.startswith(MAGIC) and not (format and is_mapping(format) and mapping_in(format).layout.kind == "spans"):
-        traces = read_rows(file, read_table(file), format)
+        traces = read_rows(file, read_encoded_table(file), format)
     elif is_wrapped(head):
         from tracekit.inputs.sources import read_wrapped
 

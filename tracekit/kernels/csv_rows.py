@@ -23,10 +23,9 @@ def rows(text: Array, start: int, delimiter: int, padded: int, lines_out: Array)
     for i in range(max(start, 0), len(text)):
         c = text[i]
         if c == 34:
-            cell = i
-            while padded and cell > begin and is_padding(text[cell - 1], delimiter):
-                cell -= 1
-            opens = cell == begin or i == closed or text[cell - 1] == delimiter  # Two marks in a cell stand for one.
+            opens = i == begin or i == closed or text[i - 1] == delimiter  # Two marks in a cell stand for one.
+            if padded and not opens and not quoted:
+                opens = follows_padding(text, begin, i, delimiter)
             quoted, closed = opens and not quoted, (i + 1 if quoted else -1)
         elif c <= 13 and (c == 10 or c == 13):
             line += int(c == 10)
@@ -50,6 +49,14 @@ def add_row(lines_out: Array, count: int, first: int, last: int) -> int:
 def is_padding(c: int, delimiter: int) -> bool:
     """Whether a byte is a space or a tab that does not separate cells."""
     return (c == 32 or c == 9) and c != delimiter
+
+
+@kernel
+def follows_padding(text: Array, begin: int, i: int, delimiter: int) -> bool:
+    """Whether a cell has only spaces before the offset `i`. begin: the start of its row."""
+    while i > begin and is_padding(text[i - 1], delimiter):
+        i -= 1
+    return i == begin or int(text[i - 1]) == delimiter
 
 
 @kernel

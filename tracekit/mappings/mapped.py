@@ -189,7 +189,7 @@ def _apply(path: Path, guesses: Guesses, table: Table, rejects: Ledger, headers:
 def _events(columns: dict[str, Values], sources: Sequence[Source], *, alone: bool) -> Events:
     """Returns the events of an [event] table. Unless it is `alone`, rows without a process or kind are omitted."""
     places = np.flatnonzero(alone | (columns["process"].present & columns["kind"].present))
-    events = Events(places, {target: values.take(places) for target, values in columns.items()})
+    events = Events(places, {target: values if alone else values.take(places) for target, values in columns.items()})
     return reduce(Events.for_each, [source.target for source in sources if source.each], events)
 
 
@@ -357,9 +357,9 @@ class _Reader:
             excluded = self.table.column(name).matching(unwanted)
             applies, passed_over = applies & ~excluded, passed_over & ~excluded
         presence = Presence(applies, found & applies, passed_over)
-        self.presence[source.target] = Presence(
-            *map(np.logical_or, presence, self.presence.get(source.target, presence))
-        )
+        if earlier := self.presence.get(source.target):
+            presence = Presence(*map(np.logical_or, presence, earlier))
+        self.presence[source.target] = presence
         return self.convert_type(source, values.only(applies))
 
     def select(self, source: Source) -> Values:
@@ -631,6 +631,8 @@ def _op_names(values: Values, *, typed: bool) -> dict[str, AnyColumn]:
 def _expand(values: Values, distinct: pa.Array | list[Any], kind: pa.DataType) -> AnyColumn:
     """Builds a column by looking up each row's code in `distinct`."""
     present = values.present
+    if distinct is values.distinct and isinstance(distinct, pa.Int64Array) and kind == pa.int64():
+        return Column(np.require(values.integers(), requirements="W"), None if present.all() else present)
     if values.unique and distinct is values.distinct:
         return Column(values.codes, None if present.all() else present, distinct)
     if isinstance(distinct, list) or not len(distinct):

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date
+from functools import reduce
 
 import numpy as np
 import pyarrow as pa
@@ -26,11 +27,11 @@ from tracekit.formats.numbers import (
 )
 from tracekit.formats.rollovers import DAY, HOUR, YEAR
 from tracekit.formats.tables.table import Table
-from tracekit.formats.times import as_typed, zone_offset
+from tracekit.formats.times import as_typed, has_words, zone_offset
 from tracekit.formats.values import Values
 from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.mapping import Source
-from tracekit.trace.columns import matching, numbers_of
+from tracekit.trace.columns import matching
 from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess
 
 INSTANTS = ("start", "end", "time_ns")
@@ -43,10 +44,8 @@ REPEATS = {
 
 
 def numbers(values: Values) -> Int64:
-    """Returns each row's integer, or 0 if it is absent."""
-    if not len(values.distinct):
-        return np.zeros(len(values), np.int64)
-    return np.append(numbers_of(values.distinct), 0)[values.codes]
+    """Returns each row's integer, or 0 if it is absent, in an array that may be changed."""
+    return values.integers().copy()
 
 
 def as_values(times: Int64, present: Bool) -> Values:
@@ -106,7 +105,11 @@ def doubt_rounded_times(source: Source, times: Values, guesses: Guesses) -> None
 
 def without_formula_errors(ends: Values, lines: Int64, source: str, guesses: Guesses) -> Values:
     """Leaves the calls open whose end a spreadsheet could not compute. That can hide a violation, but not cause one."""
-    if not ends.is_text or not (is_error := matching(ends.distinct, FORMULA_ERROR)).any():
+    if (
+        not ends.is_text
+        or not has_words(ends.distinct)
+        or not (is_error := matching(ends.distinct, FORMULA_ERROR)).any()
+    ):
         return ends
     rows = np.append(is_error, False)[ends.codes]
     for row in np.flatnonzero(rows)[:1]:
@@ -134,13 +137,14 @@ class Timeline:
         self.tables, self.zones, self.guesses, self.mapping = tables, zones, guesses, guesses.mapping
         self.places = [(table, name) for table in tables for name in INSTANTS if name in table]
         self.present = [table[name].present for table, name in self.places]
-        self.rows = np.flatnonzero(np.logical_or.reduce([np.zeros(len(lines), np.bool_), *self.present]))
+        has_time = np.logical_or.reduce([np.zeros(len(lines), np.bool_), *self.present])
+        self.rows = slice(None) if has_time.all() else np.flatnonzero(has_time)
         self.lines = lines[self.rows]
-        columns = [(numbers(table[name])[self.rows], table[name].present[self.rows]) for table, name in self.places]
-        any_time = np.zeros(len(self.rows), np.int64)
+        columns = [(table[name].integers()[self.rows], table[name].present[self.rows]) for table, name in self.places]
+        any_time = np.zeros(len(self.lines), np.int64)
         for times, present in reversed(columns):
-            any_time = np.where(present, times, any_time)
-        self.times = [np.where(present, times, any_time) for times, present in columns]
+            any_time = times if present.all() else np.where(present, times, any_time)
+        self.times = [times if present.all() else np.where(present, times, any_time) for times, present in columns]
         self.process = tables[-1]["process"].codes[self.rows]
         for table in tables[:-1]:
             self.process = np.where(self.process < 0, table["process"].codes[self.rows], self.process)
@@ -148,7 +152,7 @@ class Timeline:
 
     def settle(self) -> None:
         """Unwraps the times where that is unambiguous, and offers both readings where it is not."""
-        if not len(self.rows):
+        if not len(self.lines):
             return
         sources = (source for source in self.mapping.sources if source.target in INSTANTS and source.columns)
         periods = {rollovers.period_of(source.unit) for source in sources}
@@ -309,7 +313,7 @@ class Timeline:
         if "duration" in operation and len(times) == 1:
             took = numbers(operation["duration"])[self.rows]
             times = [times[0], times[0] + (took if "start" in operation else -took)]
-        return np.minimum.reduce(times), np.maximum.reduce(times)
+        return reduce(np.minimum, times), reduce(np.maximum, times)
 
 
 def _needs_real_time(table: Mapping[str, Values]) -> bool:

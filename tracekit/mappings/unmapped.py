@@ -87,7 +87,8 @@ def keep_understood(events: Events, table: Table, mapping: MappingFile, ledger: 
     valid = named & columns["kind"].among(KINDS)
     content = valid & with_content(columns)
     unfitted = table.columns[UNFITTED].present if UNFITTED in table.columns else np.zeros(size, np.bool_)
-    has_event, has_content = _rows_with(events.rows[valid], size), _rows_with(events.rows[content], size)
+    has_event = _rows_with(events.rows if valid.all() else events.rows[valid], size)
+    has_content = has_event.copy() if content.all() else _rows_with(events.rows[content], size)
     if any(source.target == "transaction" for source in mapping.operation):
         has_event |= apply(table, [source for source in mapping.operation if source.target == "f"])["f"].present
         has_content |= has_event

@@ -69,6 +69,20 @@ def read_table(path: Path) -> pa.Table:
         return _whole(file, str(path))
 
 
+def read_encoded_table(path: Path) -> pa.Table:
+    """Does the same faster, with dictionary-encoded strings."""
+    import pyarrow.compute as pc
+
+    with open_parquet(path) as file:
+        table = _whole(file, str(path))
+        encoded = [cells for cells in table.columns if pa.types.is_dictionary(cells.type) and is_text(cells.type)]
+        chunks = (chunk for cells in encoded for chunk in cells.chunks if len(chunk.dictionary))
+        most_bytes = sum(len(chunk) * pc.max(pc.binary_length(chunk.dictionary)).as_py() for chunk in chunks)
+        if most_bytes > installed() // 2:
+            _limit_strings(file, str(path))
+    return table
+
+
 def _limit_strings(file: SharedFile, place: str) -> None:
     """Raises TracekitError TK114 unless the strings fit in memory once each row has a copy of its own."""
     import pyarrow.compute as pc

@@ -17,10 +17,13 @@ from tracekit.errors import TracekitError
 from tracekit.formats.tables.cells import build_columns
 from tracekit.formats.tables.json_table import columns_in
 from tracekit.formats.tables.table import Needs, Table, first_names
-from tracekit.formats.values import Values
+from tracekit.formats.values import Values, spell_instants
 from tracekit.trace.arrow_types import plain
 from tracekit.trace.assemble import validate_columns
 from tracekit.trace.columns import is_text, matching
+
+SAMPLE = 10_000
+"""This many rows show whether a dictionary of a column's numbers would pay."""
 
 
 class ArrowTable(Table):
@@ -59,16 +62,30 @@ class ArrowTable(Table):
         names = sorted(first_names([path]).intersection(self._names))
         if not names:
             return Values.absent(len(self))
-        if names == [path]:
-            cells = table[path] if is_text(table[path].type) else _simplify(table[path])
-            if is_text(cells.type):
-                return Values.of_bulk(cells) if path in self.needs.bulk else Values.of_texts(cells)
-            if cells.type == pa.int64() or (cells.type == pa.float64() and _are_small(cells)):
-                return Values.of_numbers(cells)
+        if names == [path] and (values := self._hand_over(path)) is not None:
+            return values
         # Floats have no spelling here, so only JSON inside a string is taken verbatim.
         has_spelling = all(is_text(table[name].type) for name in names)
         needs = Needs([path], self.needs.bulk, self.needs.verbatim if has_spelling else ())
         return columns_in(json_objects(table.select(names), self._at), needs)[path]
+
+    def _hand_over(self, name: str) -> Values | None:
+        """Returns a column of strings, numbers or times without a detour through JSON."""
+        cells = self._records[name]
+        is_bulk = name in self.needs.bulk
+        if is_bulk and pa.types.is_timestamp(cells.type):
+            return Values.of_numbers(_in_one_chunk(cells), bulk=True)
+        cells = cells if is_text(cells.type) else _simplify(cells)
+        if is_text(cells.type):
+            return Values.of_texts(cells).without_unused()
+        if cells.type == pa.int64() or (cells.type == pa.float64() and _are_small(cells)):
+            is_varied_data = name in self.needs.verbatim and len(cells[:SAMPLE].unique()) > SAMPLE // 10
+            return Values.of_numbers(cells, bulk=is_bulk or is_varied_data)
+        return None
+
+
+def _in_one_chunk(cells: pa.ChunkedArray) -> pa.Array:
+    return cells.chunk(0) if cells.num_chunks == 1 else cells.combine_chunks()
 
 
 def _are_small(numbers: pa.Array) -> bool:
@@ -84,11 +101,10 @@ def require_rows(table: pa.Table, at: str) -> None:
 
 def _simplify(column: pa.ChunkedArray) -> pa.Array:
     """Spells times with all their digits, widens numbers, and removes those that JSON cannot say."""
-    array = plain(column.combine_chunks())
+    array = plain(_in_one_chunk(column))
     kind = array.type
     if pa.types.is_timestamp(kind):
-        texts = pc.replace_substring(array.cast(pa.timestamp(kind.unit)).cast(pa.string()), " ", "T")
-        return pc.binary_join_element_wise(texts, "Z" if kind.tz else "", "")
+        return spell_instants(array)
     if pa.types.is_duration(kind):
         return pc.binary_join_element_wise(array.cast(pa.int64()).cast(pa.string()), kind.unit, "")
     if pa.types.is_floating(kind):

@@ -89,7 +89,11 @@ def _parse_each(records: pa.Array) -> list[dict[str, Any] | None]:
 
 
 def _follow_each(values: list[Any], route: Route) -> pa.Array:
-    members = (follow(value, route) for value in values)
+    name, place = route[0]
+    if len(route) == 1 and place is None and not name.isdecimal():
+        members = [value.get(name) if type(value) is dict else None for value in values]
+    else:
+        members = [follow(value, route) for value in values]
     texts = [None if member is None else write_json(member) for member in members]
     return pa.array(texts, pa.binary()).view(pa.string())
 

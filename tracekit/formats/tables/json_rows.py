@@ -90,10 +90,14 @@ def parse_lines(lines: list[bytes]) -> list[dict[str, Any] | None]:
     return rows
 
 
+def _spell(numeral: exact_json.Numeral) -> orjson.Fragment:
+    return orjson.Fragment(numeral.text)
+
+
 def write_json(value: Any) -> bytes:
     """Writes a parsed value as strict JSON, with its numbers as they were spelled. Raises RecursionError."""
     try:
-        return orjson.dumps(value, default=lambda numeral: orjson.Fragment(numeral.text))
+        return orjson.dumps(value, default=_spell)
     except TypeError:  # An integer has more than 64 bits, or the value is very deep.
         return exact_json.dumps(value, sort_keys=False).encode()
 
