@@ -102,10 +102,14 @@ def owner_release(locks: Locks) -> Finding:
             facts={"lock": lock, "by": by, "holder": locks.names[holder]},
         )  # fmt: skip
 
+    # A token that is newer than the victim's may come from a grant that the recording has lost.
+    victim_token = np.append(holdings.all.token, -1)[victim]
+    has_old_token = (given.token >= 0) & (given.token <= victim_token)
+    names_other_holder = (given.holder >= 0) & (given.holder != given.who)
     return every(
         given, answers, describe, Statement(Why.AMBIGUOUS,
         "it is not known whether another process held the lock then"),
-        certain=((given.token >= 0) | (given.holder != given.who)) & ~holdings.vague_ones[victim],
+        certain=(has_old_token | names_other_holder) & ~holdings.vague_ones[victim],
         doubt=holdings.doubt, rests_on=holdings.rests_on,
     )  # fmt: skip
 
