@@ -16,6 +16,10 @@ from tracekit.errors import TracekitError
 CONTAINER = (Path("/sys/fs/cgroup/memory.max"), Path("/sys/fs/cgroup/memory/memory.limit_in_bytes"))
 """Where Linux publishes a container's limit. A process that exceeds it is killed without a MemoryError."""
 OWN_GROUP = Path("/proc/self/cgroup")
+LIMITS_V1 = ("memory.limit_in_bytes", "memory.stat")
+"""The second includes the limits of groups above, which a container cannot see."""
+LIMITS_V2 = ("memory.max", "memory.high")
+"""A process above the second is not killed, but is throttled almost to a halt."""
 
 BASE = 250_000_000
 """The bytes that Python, the libraries and the compiler take before there is any event."""
@@ -48,20 +52,41 @@ def _installed(container: tuple[Path, ...], own_group: Path, second: int) -> int
             limits.append(status[1])
     elif "SC_PHYS_PAGES" in getattr(os, "sysconf_names", ()):
         limits.append(os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"))
-    for path in (*container, *_limits_of_groups(container[0], own_group)):
+    for path in (*container, *_list_limit_files(container[0].parent, own_group)):
         with suppress(OSError, ValueError):  # the file says "max" if there is no limit
-            limits.append(int(path.read_bytes()))
+            limits.append(_read_limit(path))
     return min(limits)
 
 
-def _limits_of_groups(top: Path, own_group: Path) -> list[Path]:
-    """The files with the limits that systemd or a batch system may have set for this process."""
+def _list_limit_files(top: Path, own_group: Path) -> list[Path]:
+    """Returns the files with the limits of this process's control groups, and of all groups above them."""
+    lines = ["0::/"]
     with suppress(OSError):
-        for line in os.fsdecode(own_group.read_bytes()).splitlines():
-            if line.startswith("0::/"):
-                group = Path(line.removeprefix("0::/"))
-                return [top.parent / folder / top.name for folder in (group, *group.parents)]
-    return []
+        lines = os.fsdecode(own_group.read_bytes()).splitlines()
+    files = []
+    for line in lines:
+        controllers, _, group = line.partition(":")[2].partition(":")
+        if controllers and "memory" not in controllers.split(","):
+            continue
+        names = LIMITS_V1 if controllers else LIMITS_V2
+        mount = top / controllers
+        own = _locate_group(mount, group)
+        files += [mount / folder / name for folder in (own, *own.parents) for name in names]
+    return files
+
+
+def _locate_group(mount: Path, group: str) -> Path:
+    """Returns the folder of a group below the mount. A container may see only the end of the group's path there."""
+    parts = Path(group.lstrip("/")).parts
+    endings = (Path(*parts[skipped:]) for skipped in range(len(parts)))
+    return next((ending for ending in endings if os.path.isdir(mount / ending)), Path())  # noqa: PTH112 (never raises)
+
+
+def _read_limit(path: Path) -> int:
+    text = path.read_bytes()
+    if path.name == "memory.stat":
+        text = text.partition(b"hierarchical_memory_limit ")[2].partition(b"\n")[0]
+    return int(text)
 
 
 def allowed() -> int:
