@@ -169,7 +169,7 @@ class TestExpansion:
     @pytest.mark.slow
     @pytest.mark.parametrize("pack", [gzip.compress, lzma.compress])
     def test_half_of_the_memory(self, pack: Callable[[bytes], bytes]) -> None:
-        save({"log": pack(b"b get 1\n") + repeated(pack, 200 * MB, b"\n", 1 << 22), "calls.toml": CALLS})
+        save({"log": pack(b"b get 1\n") + repeated(pack, 25 * MB, b"b get 1\n", 1 << 19), "calls.toml": CALLS})
         assert_refused(capped("convert log --from calls.toml -o out.parquet", machine=400 * MB), "TK114", "half of")
 
     @pytest.mark.slow

@@ -16,11 +16,22 @@ from typing import IO, Any
 import pyarrow as pa
 
 from tracekit.errors import TracekitError
+from tracekit.formats.holes import measure_hole, skip_hole
 from tracekit.trace.memory import MINIMUM, installed, too_large
+from tracekit.trace.storage import RangeReader
 
 BLOCK = 1 << 18
 MAX_RATIO, SMALL = 10_000, 1 << 28
 """Contents may be this many times the size of their file, or this many bytes if that is more."""
+SHORT_LINE = 4
+"""Where lines average fewer bytes than this, they are nearly empty. They hold no events, but each takes time."""
+MAX_SHORT_RATIO = 50
+FEW_SHORT_LINES = 4_000_000
+"""Contents may have this many nearly empty lines for each byte of their file, or this number if that is more."""
+SAMPLE = 1024
+QUICK_TO_MEASURE = 1 << 22
+"""A file up to this size is decompressed an extra time if its contents look as if they could exceed a limit."""
+UNPACK = "if you trust it, unpack it and name the files that you need"
 ALWAYS_FITS = MINIMUM // 2
 """Smaller contents fit wherever tracekit runs, so the system is not asked about its memory."""
 SUFFIXES = r"(?i)\.(gz|zst|zstd|xz|bz2|lz4)$"
@@ -36,14 +47,61 @@ def compression_of(start: bytes) -> str | None:
     return match and match.lastgroup
 
 
-def decompressed(source: IO[bytes], at: str) -> IO[bytes]:
-    """Returns a stream of the contents of a seekable file, which it closes.
+def decompressed(source: IO[bytes], at: str, *, keep_hole: bool = False) -> IO[bytes]:
+    """Returns a stream of the contents of a seekable file, which it closes. A hole at their start is skipped.
 
     Reading may raise TracekitError: TK202 if the data are damaged, TK117 if they expand too much.
     """
-    compression = compression_of(source.read(10))
     source.seek(0)
-    return source if compression is None else io.BufferedReader(_Decompressed(source, compression, at))
+    start = source.read(10)
+    source.seek(0)
+    if compression := compression_of(start):
+        blocks = _expand_within_limits(source, compression, at)
+        return io.BufferedReader(_Decompressed(source, blocks if keep_hole else skip_hole(blocks)))
+    if start.startswith(b"\0") and not keep_hole and (hole := measure_hole(source)):
+        return io.BufferedReader(_View(source, hole, closes_source=True))
+    source.seek(0)
+    return source
+
+
+class Expansion:
+    """Measures what comes out of a compressed file or an archive. compressed: the size of that file."""
+
+    def __init__(self, compressed: int, at: str) -> None:
+        self.compressed = compressed
+        self.at = at
+        self.size = 0
+        self._short_lines = 0
+
+    def is_unusual(self, block: bytes) -> bool:
+        """Whether the contents up to this block suggest that the rest may exceed a limit."""
+        if self._short_lines * SHORT_LINE > SAMPLE:
+            return True
+        if self.size <= 4 * BLOCK or self.compressed > QUICK_TO_MEASURE:
+            return False
+        repeats_itself = block.find(block[:SAMPLE], 1, BLOCK // 4) > 0
+        return repeats_itself and bool(block[:SAMPLE].strip(b"\0"))
+
+    def add(self, data: bytes) -> None:
+        """Counts the next contents. Raises TracekitError TK117 if they exceed a limit."""
+        self.size += len(data)
+        limit_expansion(self.size, self.compressed, self.at)
+        limit = max(FEW_SHORT_LINES, MAX_SHORT_RATIO * self.compressed)
+        for start in range(0, len(data), BLOCK):
+            if _count_short_lines(data[start : start + SAMPLE]):  # A sample spares ordinary logs the full count.
+                self._short_lines += _count_short_lines(data[start : start + BLOCK])
+            if self._short_lines > limit:
+                raise TracekitError(
+                    "TK117", "the file expands to too many nearly empty lines for a log", at=self.at,
+                    found=f"{self.compressed:,} bytes that expand to more than {limit:,} such lines",
+                    want=f"at most {MAX_SHORT_RATIO} for each byte of the file", help=UNPACK,
+                )  # fmt: skip
+
+
+def _count_short_lines(block: bytes) -> int:
+    """Returns the number of lines in a block if they are nearly empty on average, and otherwise 0."""
+    lines = block.count(b"\n") or block.count(b"\r")
+    return lines if lines * SHORT_LINE > len(block) else 0
 
 
 def limit_expansion(size: int, compressed: int, at: str) -> None:
@@ -53,7 +111,7 @@ def limit_expansion(size: int, compressed: int, at: str) -> None:
             "TK117", "the file's compression ratio is too high for a log", at=at,
             found=f"{compressed:,} bytes that expand to more than {limit / 1e6:,.0f} MB",
             want=f"at most {MAX_RATIO:,} times the size of the file",
-            help="if you trust it, unpack it and name the files that you need",
+            help=UNPACK,
         )  # fmt: skip
 
 
@@ -74,34 +132,77 @@ def read_all(stream: IO[bytes], at: str) -> bytes:
     return contents.getvalue()
 
 
+class _View(RangeReader):
+    """A file from some offset on, with a position of its own."""
+
+    def __init__(self, source: IO[bytes], start: int = 0, *, closes_source: bool = False) -> None:
+        self.source = source
+        self.start = start
+        self.closes_source = closes_source
+        self.size = source.seek(0, io.SEEK_END) - start
+
+    def read_range(self, position: int, size: int) -> bytes:
+        self.source.seek(self.start + position)
+        return self.source.read(size)
+
+    def close(self) -> None:
+        if self.closes_source:
+            self.source.close()
+        super().close()
+
+
 class _Decompressed(io.RawIOBase):
-    def __init__(self, source: IO[bytes], compression: str, at: str) -> None:
-        self.source, self.compression, self.at = source, compression, at
-        self.compressed, self.given = source.seek(0, io.SEEK_END), 0
-        source.seek(0)
-        self.blocks, self.rest = _blocks(source, compression), memoryview(b"")
+    def __init__(self, source: IO[bytes], blocks: Iterator[bytes]) -> None:
+        self.source = source
+        self.blocks = blocks
+        self.rest = memoryview(b"")
+        self.error: TracekitError | None = None
 
     def readable(self) -> bool:
         return True
 
     def readinto(self, buffer: Any) -> int:
+        if self.error:  # A generator that has failed would look like the end of the file.
+            raise self.error
         try:
             self.rest = self.rest or memoryview(next(self.blocks, b""))
-        except EOFError:
-            summary = f"the {self.compression} data is truncated"
-            raise TracekitError("TK202", summary, at=self.at, help="the copy may be incomplete") from None
-        except (OSError, zlib.error) as error:
-            summary = f"the {self.compression} data is damaged"
-            raise TracekitError("TK202", summary, at=self.at, found=str(error), help="copy the file again") from None
+        except TracekitError as error:
+            self.error = error
+            raise
         size = min(len(buffer), len(self.rest))
-        self.given += size
-        limit_expansion(self.given, self.compressed, self.at)
-        buffer[:size], self.rest = self.rest[:size], self.rest[size:]
+        buffer[:size] = self.rest[:size]
+        self.rest = self.rest[size:]
         return size
 
     def close(self) -> None:
         self.source.close()
         super().close()
+
+
+def _expand_within_limits(source: IO[bytes], compression: str, at: str) -> Iterator[bytes]:
+    """Yields the contents. Parsing is far slower than decompressing, so unusual contents are measured in advance."""
+    compressed = source.seek(0, io.SEEK_END)
+    expansion = Expansion(compressed, at)
+    is_measured = False
+    for block in _expand(source, compression, expansion):
+        if not is_measured and expansion.is_unusual(block):
+            for _ in _expand(source, compression, Expansion(compressed, at)):
+                pass
+            is_measured = True
+        yield block
+
+
+def _expand(source: IO[bytes], compression: str, expansion: Expansion) -> Iterator[bytes]:
+    try:
+        for block in _blocks(io.BufferedReader(_View(source)), compression):
+            expansion.add(block)
+            yield block
+    except EOFError:
+        summary = f"the {compression} data is truncated"
+        raise TracekitError("TK202", summary, at=expansion.at, help="the copy may be incomplete") from None
+    except (OSError, zlib.error) as error:
+        summary = f"the {compression} data is damaged"
+        raise TracekitError("TK202", summary, at=expansion.at, found=str(error), help="copy the file again") from None
 
 
 def _blocks(source: IO[bytes], compression: str) -> Iterator[bytes]:

@@ -21,6 +21,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.formats.compression import compression_of, decompressed, read_all
+from tracekit.formats.holes import measure_hole
 from tracekit.trace.columns import Column
 from tracekit.trace.trace import SetAside, SetAsides
 
@@ -82,7 +83,10 @@ def limit_lines(stream: IO[bytes], path: Path) -> None:
 def read_binary(path: Path) -> bytes:
     """Returns the file's decompressed contents. Raises TracekitError like `read_bytes`."""
     try:
-        data = path.read_bytes()
+        with path.open("rb", buffering=0) as file:  # With a buffer, the contents would be copied once more.
+            if file.seekable():
+                file.seek(measure_hole(file))
+            data = file.read()
     except OSError as error:
         raise _unreadable(path, error) from None
     if compression_of(data) is None:
@@ -131,11 +135,12 @@ def read_block(stream: IO[bytes], size: int, path: Path) -> bytes:
 
 
 def size_of(path: Path) -> tuple[int, bool]:
-    """Returns the size of a file, and whether it is compressed. Raises TracekitError like `read_bytes`."""
+    """Returns the size of a file without its hole, and whether it is compressed. Raises like `read_bytes`."""
     try:
         with path.open("rb") as file:
             compression = compression_of(file.read(10))
-            return file.seek(0, io.SEEK_END), compression is not None
+            hole = measure_hole(file)
+            return file.seek(0, io.SEEK_END) - hole, compression is not None
     except OSError as error:
         raise _unreadable(path, error) from None
 

@@ -14,7 +14,15 @@ from typing import TYPE_CHECKING, Any
 
 from tracekit.base.nesting import MAX_DEPTH
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.formats.compression import BLOCK, compression_of, decompressed, limit_expansion, limit_in_memory, read_all
+from tracekit.formats.compression import (
+    BLOCK,
+    Expansion,
+    compression_of,
+    decompressed,
+    limit_expansion,
+    limit_in_memory,
+    read_all,
+)
 from tracekit.formats.text import open_binary, read_binary, size_of
 from tracekit.inputs.memory_files import MemoryPath
 from tracekit.trace.parquet import MAGIC
@@ -76,8 +84,8 @@ def opened(path: Path) -> Path:
     elif isinstance(path, MemoryPath):
         return _seekable(path)
     elif not path.exists():
-        archive = next(filter(Path.is_file, path.parents), None)
-        return opened(archive) / path.relative_to(archive) if archive else path
+        archive = next((parent for parent in path.parents if parent.is_file()), None)
+        return opened(archive) / Path(*path.parts[len(archive.parts) :]) if archive else path
     if not path.is_file():
         return path
     with open_binary(path) as stream:
@@ -106,7 +114,8 @@ def _read_archive(path: Path, is_tar: bool) -> dict[tuple[str, ...], bytes]:
     import tarfile
     import zipfile
 
-    compressed, total = size_of(path)[0], 0
+    compressed = size_of(path)[0]
+    expansion = Expansion(compressed, str(path))
     files: dict[tuple[str, ...], bytes] = {}
     try:
         for number, (name, size, read) in enumerate(_tar_members(path) if is_tar else _zip_members(path), 1):
@@ -117,10 +126,11 @@ def _read_archive(path: Path, is_tar: bool) -> dict[tuple[str, ...], bytes]:
             if len(_parts(name)) > MAX_DEPTH:
                 raise _past_limit(path, f"a path that is more than {MAX_DEPTH} levels deep")
             linked = files.get(_parts(read), b"") if isinstance(read, str) else b""
-            total += max(size, len(linked))
+            total = expansion.size + max(size, len(linked))
             limit_expansion(total, compressed, str(path))
             limit_in_memory(total, str(path))
             contents = linked if isinstance(read, str) else read()
+            expansion.add(contents)
             if _parts(name) and files.setdefault(_parts(name), contents) != contents:
                 summary = f"the archive has two different files named {'/'.join(_parts(name))}"
                 raise TracekitError(
@@ -145,13 +155,13 @@ def _past_limit(path: Path, what: str) -> TracekitError:
 
 def _limit_inner_expansion(files: Iterable[bytes], compressed: int, at: str) -> None:
     """Keeps two layers of compression from multiplying their limits. Real data shrink only once, and cost nothing."""
-    inner, total = [data for data in files if compression_of(data)], 0
+    inner = [data for data in files if compression_of(data)]
+    expansion = Expansion(compressed, at)
     for data in inner if sum(map(len, inner)) > 2 * compressed else ():
-        with decompressed(io.BytesIO(data), at) as stream:
+        with decompressed(io.BytesIO(data), at, keep_hole=True) as stream:
             try:
                 while block := stream.read(BLOCK):
-                    total += len(block)
-                    limit_expansion(total, compressed, at)
+                    expansion.add(block)
             except TracekitError as error:
                 if error.code != "TK202":  # The reader of a damaged file reports it, with its name.
                     raise
@@ -217,7 +227,7 @@ def _unzip(archive: zipfile.ZipFile, member: zipfile.ZipInfo, path: Path) -> byt
     raw = copy(member)
     raw.compress_type, raw.file_size = zipfile.ZIP_STORED, member.compress_size
     del raw.CRC
-    with decompressed(io.BytesIO(archive.read(raw)), str(path)) as stream:
+    with decompressed(io.BytesIO(archive.read(raw)), str(path), keep_hole=True) as stream:
         contents = stream.read(member.file_size + 1)
     if len(contents) != member.file_size or zlib.crc32(contents) != member.CRC:
         raise zipfile.BadZipFile(f"{member.filename} does not match its declared size or checksum")

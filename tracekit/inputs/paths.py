@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import glob
 import os
 import re
 from collections.abc import Iterator, Sequence
@@ -11,13 +10,14 @@ from fnmatch import fnmatchcase
 from functools import cache
 from pathlib import Path
 
+from tracekit.base.globs import find_matches, has_wildcard
 from tracekit.errors import TracekitError
 from tracekit.inputs.containers import opened
 from tracekit.inputs.memory_files import MemoryPath
 from tracekit.inputs.reading import STORED
 from tracekit.inputs.tables import parts_of
 from tracekit.registry import format_of_folder
-from tracekit.trace.storage import S3, as_path
+from tracekit.trace.storage import VirtualPath, as_path, identify, is_remote
 
 NEVER_RECORDINGS = {".html", ".md", ".png", ".py", ".pyc", ".sarif", ".sh", ".svg", ".toml", ".xml", ".yaml", ".yml"}
 OWN_OUTPUT = re.compile(
@@ -60,7 +60,7 @@ def find_files(arguments: Sequence[str]) -> Files:
             continue
         own = []
         for name, file, is_named in expanded:
-            own.append(names.setdefault(os.path.realpath(name), name))
+            own.append(names.setdefault(identify(name), name))
             files.paths.setdefault(own[-1], file)
             files.named |= {own[-1]} if is_named else set()
         if own and not any(is_named for _, _, is_named in expanded):
@@ -77,24 +77,52 @@ def _expand(argument: str, errors: dict[str, TracekitError]) -> Iterator[tuple[s
     ------
     TracekitError: TK343 for a glob that matches nothing, or a folder that cannot be listed.
     """
-    named = [argument]
-    if glob.escape(argument) != argument and not os.path.lexists(argument):
-        named = sorted(_glob(argument))
-        if not named:
-            hint = "check that the recording step has run, and that the path is right for the current folder"
-            raise TracekitError("TK343", "no file matches this pattern", at=argument, help=hint)
-    for name in named:
-        for path in _open(as_path(name), errors):
+    named = expand_glob(argument)
+    if not named:
+        hint = "check that the recording step has run, and that the path is right for the current folder"
+        raise TracekitError("TK343", "no file matches this pattern", at=argument, help=hint)
+    for name, match in named:
+        for path in _open(match, errors):
             inside = list(_walk(path, set(), errors)) if path.is_dir() else []
             is_all = isinstance(path, MemoryPath) and len(inside) == 1  # an archive of one file is that file
             yield from [(str(file), file, is_all or file == path) for file in inside] or [(name, path, True)]
 
 
-def _glob(pattern: str) -> list[str]:
-    if not pattern.startswith(S3):
-        return glob.glob(pattern, recursive=True)  # noqa: PTH207 (Path.glob takes no absolute pattern)
-    folder = re.split(r"[*?[]", pattern)[0].rpartition("/")[0]
-    return [str(path) for path in as_path(folder).glob(pattern[len(folder) + 1 :])]
+def expand_glob(argument: str) -> list[tuple[str, Path]]:
+    """Returns the paths that a glob matches, each with its name, sorted. Any other argument means itself.
+
+    The name of a file or folder that exists, such as ``run[1].jsonl``, is never taken for a glob.
+    """
+    prefix, pattern = _split_glob(argument)
+    start = as_path(prefix)
+    if not pattern:
+        return [(str(start) if is_remote(argument) else argument, start)]
+    folder = opened(start)
+    named: list[tuple[str, Path]] = []
+    for path in find_matches(folder, pattern):
+        if isinstance(path, VirtualPath):
+            named.append((str(path), path))
+        elif path != folder:
+            named.append((prefix + str(path.relative_to(folder)), path))  # It keeps the user's spelling.
+        elif prefix:
+            named.append((prefix, path))
+    return sorted(named, key=lambda match: match[0])
+
+
+def _split_glob(argument: str) -> tuple[str, str]:
+    """Splits an argument before its first segment that has a wildcard and does not exist."""
+    for segment in re.finditer(f"[^/{re.escape(os.sep)}]+", argument):
+        if has_wildcard(segment[0]) and not _exists(argument[: segment.end()]) and not os.path.lexists(argument):
+            return argument[: segment.start()], argument[segment.start() :]
+    return argument, ""
+
+
+def _exists(name: str) -> bool:
+    path = as_path(name)
+    try:
+        return path.exists() or opened(path).exists()
+    except OSError:
+        return False
 
 
 def _open(path: Path, errors: dict[str, TracekitError]) -> list[Path]:
@@ -106,9 +134,9 @@ def _open(path: Path, errors: dict[str, TracekitError]) -> list[Path]:
 
 
 def _walk(folder: Path, seen: set[str], errors: dict[str, TracekitError]) -> Iterator[Path]:
-    if os.path.realpath(folder) in seen:  # links such as Jepsen's store/latest, and loops
+    if identify(folder) in seen:  # links such as Jepsen's store/latest, and loops
         return
-    seen.add(os.path.realpath(folder))
+    seen.add(identify(folder))
     try:
         entries = sorted(folder.iterdir(), key=lambda entry: (entry.is_symlink(), entry.name))
     except OSError as error:
@@ -116,7 +144,7 @@ def _walk(folder: Path, seen: set[str], errors: dict[str, TracekitError]) -> Ite
     if format_of_folder(folder) or parts_of(folder):
         yield folder
         return
-    stored = [folder / name for name in STORED if folder / name in entries]
+    stored = [entry for name in STORED for entry in entries if entry.name == name]
     has_results = any(entry.name in ("results.edn", "results.edn.gz") for entry in entries)
     if len(stored) > 1 or (stored and has_results):  # Jepsen's other files repeat the history
         entries = stored[:1]
@@ -155,7 +183,7 @@ def matches(path: str, patterns: Sequence[str], root: Path) -> bool:
 
 def matches_a_file(pattern: str, root: Path) -> bool:
     """Whether anything that exists matches a glob relative to `root`."""
-    return any(glob.iglob(pattern, root_dir=root, recursive=True))  # noqa: PTH207 (Path.glob takes no absolute pattern)
+    return any(find_matches(root, pattern))
 
 
 @cache

@@ -68,11 +68,12 @@ def read_in_pieces(path: Path, formats: Sequence[str], size: int, progress: Prog
 
 def blocks_of(file: Path, size: int, progress: Progress | None) -> Iterator[tuple[bytes, bool]]:
     """Yields the contents of a file, and whether they end there. Raises TracekitError like `read_block`."""
-    length, ends = size_of(file)[0], False
+    length, is_compressed = size_of(file)
+    ends = False
     with file.open("rb") as raw, decompressed(raw, str(file)) as stream:
         while not ends:
             if progress:
-                progress(raw.tell(), length)
+                progress(raw.tell() if is_compressed else stream.tell(), length)
             data = read_block(stream, size, file)
             ends = len(data) < size
             yield data, ends
