@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import glob
 import json
 import os
 import signal
@@ -31,6 +30,7 @@ from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
 from tracekit.errors import TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.containers import is_pipe
+from tracekit.inputs.paths import expand_glob
 from tracekit.inputs.rotation import has_live_file, named_alike
 from tracekit.report.ci.baseline import Baseline
 from tracekit.report.ci.log import defuse
@@ -38,7 +38,7 @@ from tracekit.report.ci.outcome import CheckedRun
 from tracekit.report.terminal import render_violation
 from tracekit.results import CheckResult, Violation, violation_json
 from tracekit.trace.memory import BASE
-from tracekit.trace.storage import S3
+from tracekit.trace.storage import VirtualPath, is_remote
 
 FINDING = "tracekit.finding/1"
 FIRST_LINE_S = 0.25
@@ -59,14 +59,15 @@ def log_names(arguments: Sequence[str], others: Mapping[str, object]) -> list[st
         raise refuse(option, f"{option} cannot be used with --follow", advice)
     names: dict[str, str] = {}
     for argument in arguments:
-        is_glob = glob.escape(argument) != argument and not os.path.lexists(argument)
-        if argument.startswith(S3):
+        if is_remote(argument):
             raise refuse(argument, "only local files can be followed", "remove --follow")
-        matches = sorted(glob.glob(argument, recursive=True)) if is_glob else [argument]  # noqa: PTH207
+        matches = expand_glob(argument)
         if not matches:
             advice = "name each log explicitly, so that tracekit can wait for them"
             raise TracekitError("TK343", "no file matches this pattern", at=argument, help=advice)
-        for name in matches:
+        for name, path in matches:
+            if isinstance(path, VirtualPath):
+                raise refuse(name, "a file in an archive cannot be followed", "remove --follow")
             if os.path.isdir(name):  # noqa: PTH112 (it never raises)
                 raise refuse(name, "a folder cannot be followed", f"name its logs: {Path(name, '*.jsonl')}")
             names.setdefault(os.path.realpath(name), name)

@@ -76,7 +76,7 @@ class MemoryPath(VirtualPath):
         entries: dict[tuple[str, ...], bytes | Sequence[str]] = dict(files)
         entries |= {parts: sorted(names) for parts, names in folders.items()}
         folder = cls(path)
-        folder.tree = {_absolute(Path(path, *parts)): entry for parts, entry in entries.items()}
+        folder.tree = {_absolute(cls(path, *parts)): entry for parts, entry in entries.items()}
         return folder
 
     def __reduce__(self) -> tuple[Any, ...]:

@@ -13,6 +13,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import facts_of
 from tracekit.errors import TracekitError
 from tracekit.formats.compression import compression_of
+from tracekit.formats.holes import measure_hole
 from tracekit.results import CheckResult
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.parquet import MAGIC, open_parquet
@@ -69,7 +70,9 @@ def file_bytes(file: Path, room: int) -> FileBytes:
             loaded, extra, rows = (sum(vars(one)[name] for one in each) for name in ("loaded", "extra", "rows"))
             return FileBytes(loaded, extra, rows)
         with file.open("rb") as stream:
-            start, length = stream.read(10), stream.seek(0, os.SEEK_END)
+            start = stream.read(10)
+            hole = measure_hole(stream)
+            length = stream.seek(0, os.SEEK_END) - hole
         if start.startswith(MAGIC) and length * TINY >= room:
             return _table_bytes(file)
     except (OSError, TracekitError):

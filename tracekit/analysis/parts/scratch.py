@@ -21,7 +21,7 @@ from tracekit.errors import TracekitError
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, numbers_of, pack
 from tracekit.trace.packed import MIN_PACKED
 from tracekit.trace.row_groups import WIDE
-from tracekit.trace.storage import S3, as_path, file_system
+from tracekit.trace.storage import as_path, file_system, is_remote
 from tracekit.trace.trace import Trace
 
 ROW = "tracekit.row"
@@ -96,7 +96,7 @@ def scratch_folder(location: str | None) -> Iterator[Scratch]:
     scratch = Scratch(str(as_path(location).absolute() / f"tracekit-{os.urandom(6).hex()}"))
     files, folder = file_system(scratch.location)
     try:
-        files.create_dir(folder) if location.startswith(S3) else Path(folder).mkdir(mode=0o700, parents=True)
+        files.create_dir(folder) if is_remote(location) else Path(folder).mkdir(mode=0o700, parents=True)
     except OSError as error:
         raise _unusable(location, "written", error) from None
     try:
