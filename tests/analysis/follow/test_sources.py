@@ -14,7 +14,8 @@ from tracekit.analysis.follow.sources import Feed, Tail
 class Reader:
     """Reads a log to its end. With `restarts`, each reading is done by a new tail with the last one's state."""
 
-    def __init__(self, path, restarts):
+    def __init__(self, path, restarts, size=3):
+        self.size = size
         self.path, self.restarts, self.tail, self.lost = path, restarts, Tail(path), []
 
     def __call__(self):
@@ -23,7 +24,7 @@ class Reader:
             self.tail = Tail(self.path, json.loads(json.dumps(self.tail.state())))
         data = b""
         while True:
-            chunk = self.tail.read(3)
+            chunk = self.tail.read(self.size)
             data, self.lost = data + chunk.data, self.lost + ([chunk.lost] if chunk.lost else [])
             if not chunk.has_more:
                 return data

@@ -111,7 +111,16 @@ class Checker:
             self._outdated = {Windows, Collected}
         if arrival.rows is not None:
             self._excuse_by_late_rows(arrival.rows)
+        if arrival.is_loss_earlier:
+            self._excuse_by_loss(arrival.lost)
         log.add(arrival)
+
+    def _excuse_by_loss(self, why: str) -> None:
+        """Withdraws the violations that were found before it was known that lines are missing among their events."""
+        self.progress.certain.clear()
+        for group in self.progress.groups:
+            for merged in group.findings.values():
+                merged.excuse(Statement(Why.INPUT_SKIPPED, f"lines may have been lost: {why}"))
 
     def _excuse_by_late_rows(self, rows: Trace) -> None:
         """A window's violation stands only if its log was in order."""

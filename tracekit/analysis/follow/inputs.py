@@ -35,7 +35,7 @@ class Arrival:
     size: how many bytes that was.
     rows, summary: the new events, with the metadata of the log so far. None if no line is complete.
     position: where the next round goes on, as plain JSON. None if that has not changed.
-    has_more, lost: see `Chunk`.
+    has_more, lost, is_loss_earlier: see `Chunk`.
     has_ended: whether the log is closed, or stops with its end marker.
     logs_calls_at_end: whether one line has both a call and its response.
     is_reread: whether the rows are all of the log's, and replace the earlier ones.
@@ -50,6 +50,7 @@ class Arrival:
     lost: str
     logs_calls_at_end: bool
     is_reread: bool = False
+    is_loss_earlier: bool = False
 
 
 class Input:
@@ -174,5 +175,6 @@ class Input:
         summary = None if rows is None else Piece.of(replace(rows, fragment=None))
         has_ended, calls_at_end = chunk.is_closed or is_marked, reader.logs_calls_at_end
         return Arrival(
-            len(chunk.data), rows, summary, position, chunk.has_more, has_ended, lost, calls_at_end, is_reread
-        )
+            len(chunk.data), rows, summary, position, chunk.has_more, has_ended, lost, calls_at_end, is_reread,
+            chunk.is_loss_earlier,
+        )  # fmt: skip

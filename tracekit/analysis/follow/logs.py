@@ -88,6 +88,8 @@ class Log:
         elif arrival.rows is not None and arrival.summary is not None:
             self._add_rows(arrival.rows, arrival.summary)
         self.maybe_lost = self.maybe_lost or arrival.lost
+        if arrival.is_loss_earlier or self.has_ended:  # No later row can show that nothing was lost.
+            self.lost = self.lost or self.maybe_lost
 
     def _replace_rows(self, arrival: Arrival) -> None:
         self.lost = self.lost or arrival.lost

@@ -8,18 +8,19 @@ import shutil
 import tempfile
 import threading
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
+from itertools import pairwise
 from pathlib import Path
 from typing import IO, Any
 
+from tracekit.analysis.follow.neighbors import Neighbors, fingerprint, stat_files
 from tracekit.base.descriptors import O_BINARY, open_shared
 from tracekit.base.immutable import immutable
 from tracekit.base.threads import Task
 from tracekit.errors import TracekitError
-from tracekit.formats.compression import compression_of
-from tracekit.formats.text import open_binary
-from tracekit.inputs.rotation import named_alike
+from tracekit.formats.compression import compression_of, decompressed
+from tracekit.formats.holes import measure_hole
 
 MARK = 4096
 """A file is recognized by this many bytes before the position."""
@@ -38,6 +39,7 @@ class Chunk:
     is_closed: whether nothing will ever follow.
     file: set if the log goes on at the start of another file.
     lost: why lines may have been lost before these bytes.
+    is_loss_earlier: whether those lines belong before bytes that earlier chunks had.
     """
 
     data: bytes = b""
@@ -45,10 +47,15 @@ class Chunk:
     is_closed: bool = False
     file: Path | None = None
     lost: str = ""
+    is_loss_earlier: bool = False
 
 
 class Tail:
-    """Reads a file, and then the files that take its place. state: what `state` has returned."""
+    """Reads a file, and then the files that take its place. state: what `state` has returned.
+
+    When it leaves a file, it must find where that file went. Each newer file of the log there is either read or
+    reported as lost.
+    """
 
     def __init__(self, path: Path, state: Mapping[str, Any] | None = None) -> None:
         state = state or {"offset": 0, "mark": "", "inode": 0, "modified": time.time_ns(), "lost": ""}
@@ -57,6 +64,7 @@ class Tail:
         self._inode: int = state["inode"]
         self._modified: int = state["modified"]
         self._lost: str = state["lost"]
+        self._older: set[int | None] = set(state.get("older", ()))  # The fingerprints of files before the open one.
         self._file: IO[bytes] | None = None
         self._left: tuple[IO[bytes], int] | None = None  # The previous file, and how much of it was read.
         self._later: tuple[object, list[Path]] = (None, [])
@@ -65,7 +73,7 @@ class Tail:
         """Returns plain JSON from which another tail can carry on."""
         return {
             "offset": self._offset, "mark": self._mark.decode("latin-1"), "inode": self._inode,
-            "modified": self._modified, "lost": self._lost,
+            "modified": self._modified, "lost": self._lost, "older": sorted(filter(None, self._older)),
         }  # fmt: skip
 
     @property
@@ -75,13 +83,33 @@ class Tail:
 
     def describe_loss(self) -> str:
         """Why lines may be missing after those that were read last; empty if nothing suggests that."""
-        if self._lost or self._file is None or not self._mark or self._is_live():
+        if self._lost or self._is_live():
             return self._lost
         # A file that is being renamed or compressed can slip through one search.
-        own = self._locate_own() or self._locate_own()
-        if own is None:  # Its writer may have gone on elsewhere, and later files may have vanished unseen.
+        return self._search_for_loss() and self._search_for_loss()
+
+    def _search_for_loss(self) -> str:
+        neighbors = Neighbors(self.path)
+        own = self._locate_own(neighbors)
+        later = self._list_later(neighbors, own)
+        if own is None:
+            if not self._mark and self._explains_empty_file(neighbors, later):
+                return ""
+            # Its writer may have gone on elsewhere, and later files may have vanished unseen.
             return f"{self.path} was deleted, or moved where it cannot be followed"
-        return f"a rotated file of {self.path} is missing" if self._has_gap_after(own) else ""
+        if neighbors.has_gap_after(own):
+            return f"a rotated file of {self.path} is missing"
+        others = [path for path in neighbors.list_similar(own) if path != own and path not in later]
+        if skipped := self._select_newer(others):
+            return f"{skipped[0]} was not read but may be a rotated file of {self.path}"
+        return ""
+
+    def _explains_empty_file(self, neighbors: Neighbors, later: list[Path]) -> bool:
+        """Whether a file that has no mark to be recognized by is still in place, or is the first of the later ones."""
+        live = _stat(self.path)
+        if not later:
+            return not self.exists or (live is not None and live.st_ino == self._inode)
+        return later == self._select_newer(neighbors.rotated)
 
     def close(self) -> None:
         """Closes its files."""
@@ -100,7 +128,11 @@ class Tail:
     def _read(self, size: int) -> Chunk:
         if self._file is None and not self.find_position():
             self._lost, self._mark, self._offset = f"the rest of {self.path} was gone after the restart", b"", 0
+        if lost := self._written_late():
+            return Chunk(has_more=True, lost=lost, is_loss_earlier=True)
         following = self._open_following()  # A writer that has begun the next file is done with this one.
+        if self._file is not None and not self._mark:
+            self._offset = measure_hole(self._file)
         data = b"" if self._file is None else _read_at(self._file, self._offset, size)
         is_intact = self._file is None or self._has_mark(self._file)
         if following and is_intact and not data:
@@ -110,12 +142,14 @@ class Tail:
         if self._file is not None and not is_intact:
             self._lost = f"{self.path} was truncated"
             self._file.close()
-            self._file = self._find_copy()[1]
+            self._file = self._find_copy(Neighbors(self.path))[1]
             if self._file is None:
                 self._mark, self._offset = b"", 0
             return Chunk(has_more=True)
+        if data and not self._mark and (lost := self._copied_unread()):
+            return Chunk(has_more=True, lost=lost)
         has_more = len(data) == size or (bool(data) and not self._is_live())
-        return Chunk(data and self._advance(data), has_more, lost=self._written_late())
+        return Chunk(data and self._advance(data), has_more)
 
     def _advance(self, data: bytes) -> bytes:
         assert self._file is not None
@@ -124,16 +158,38 @@ class Tail:
         # A decompressed copy has a new time. It has no name, except on Windows, where it is wrapped.
         if (own := os.fstat(self._file.fileno())).st_nlink and isinstance(self._file, io.FileIO):
             self._modified, self._inode = own.st_mtime_ns, own.st_ino
-        return data.lstrip(b"\0") if is_start else data  # A writer that does not append leaves a hole after truncation.
+        return data.lstrip(b"\0") if is_start else data  # The hole may have appeared since it was measured.
 
-    def _switch(self, path: Path, file: IO[bytes]) -> Chunk:
-        lost, self._lost = self.describe_loss(), ""
+    def _switch(self, path: Path, file: IO[bytes], neighbors: Neighbors) -> Chunk:
+        lost = self.describe_loss()
+        self._lost = ""
+        if path == self.path:
+            self._modified = os.fstat(file.fileno()).st_mtime_ns
+            self._note_older(neighbors)
+        elif previous := self._locate_own(neighbors):
+            self._older.add(fingerprint(previous))
         if self._left:
             self._left[0].close()
         self._left = None if self._file is None else (self._file, self._offset)
         own = os.fstat(file.fileno())
         self._file, self._offset, self._mark, self._inode = file, 0, b"", own.st_ino
         return Chunk(has_more=True, file=path, lost=lost)
+
+    def _note_older(self, neighbors: Neighbors) -> None:
+        """Remembers the files that were there before the live one, since their names and times may say otherwise."""
+        recent = [path for path, status in neighbors.candidates.items() if self._is_recent(status)]
+        prints = {path: fingerprint(path) for path in {*neighbors.rotated, *recent}}
+        # A rotation since the listing would have put newer files under these names.
+        unmoved = [path for path, now in stat_files(prints).items() if now.st_ino == neighbors.candidates[path].st_ino]
+        self._older = {prints[path] for path in unmoved}
+
+    def _copied_unread(self) -> str:
+        """Says so, once, if the live file was copied and truncated before any of it was read."""
+        neighbors = Neighbors(self.path)
+        if not self._is_live() or not (copies := self._select_newer(neighbors.rotated)):
+            return ""
+        self._modified = max(neighbors.namesakes[path].st_mtime_ns for path in copies) + 1
+        return f"{self.path} was truncated"
 
     def _written_late(self) -> str:
         """Says so, once, if the previous file has grown after the next one began."""
@@ -148,38 +204,37 @@ class Tail:
         live = _stat(self.path)
         return self._file is not None and live is not None and os.path.samestat(live, os.fstat(self._file.fileno()))
 
-    def _has_gap_after(self, own: Path) -> bool:
-        """Whether the numbers of the rotated files show that one between this file and the live one is gone."""
-        rotated = list(self._rotated())
-        if own not in rotated:
-            return False
-        live = self.path.with_name(f"{self.path.name}.0")  # As a number, it comes after the newest rotated file.
-        later = {str(path): path for path in (*rotated[rotated.index(own) :], live)}
-        return any(log.missing for log in named_alike(later))
-
     # Finding files
-
-    def _locate_own(self) -> Path | None:
-        """The present name of the open file, or of a copy of it."""
-        path, copy = self._find_copy()
-        if copy is not None:
-            copy.close()
-        return path
 
     def find_position(self) -> bool:
         """After a restart, opens the file that has the bytes which were read last. Returns False if there is none."""
         if not self._mark or self._file is not None:
             return True
-        live, (path, self._file) = _stat(self.path), self._find_copy(self.path)
+        live = _stat(self.path)
+        path, self._file = self._find_copy(Neighbors(self.path), self.path)
         if path not in (None, self.path) and live is not None and live.st_ino == self._inode:
             self._lost = f"{self.path} was truncated"
         return self._file is not None
 
-    def _find_copy(self, *more: Path) -> tuple[Path | None, IO[bytes] | None]:
+    def _locate_own(self, neighbors: Neighbors) -> Path | None:
+        """Returns the present name of the open file, or of a copy of it."""
+        if self._file is None:
+            return None
+        own = os.fstat(self._file.fileno())
+        for name, status in neighbors.candidates.items():
+            if os.path.samestat(status, own):
+                return name
+        path, copy = self._find_copy(neighbors)
+        if copy is not None:
+            copy.close()
+        return path
+
+    def _find_copy(self, neighbors: Neighbors, *more: Path) -> tuple[Path | None, IO[bytes] | None]:
         """The file that has the bytes which were read last: the same one under another name, or else the oldest."""
-        siblings = {path: own for path in (*self._siblings(), *more) if (own := _stat(path))}
-        recent = [path for path, own in siblings.items() if own.st_mtime_ns + COARSE_NS >= self._modified]
-        recent.sort(key=lambda path: (siblings[path].st_ino != self._inode, path in more, siblings[path].st_mtime_ns))
+        same = {path: status for path, status in neighbors.candidates.items() if status.st_ino == self._inode}
+        files = neighbors.namesakes | same | stat_files(more)
+        recent = [path for path, status in files.items() if self._is_recent(status)]
+        recent.sort(key=lambda path: (files[path].st_ino != self._inode, path in more, files[path].st_mtime_ns))
         for path in recent if self._mark else ():
             with suppress(OSError, TracekitError):  # It may be half compressed, or belong to somebody else.
                 file = _open(path)
@@ -191,48 +246,49 @@ class Tail:
     def _has_mark(self, file: IO[bytes]) -> bool:
         return _read_at(file, self._offset - len(self._mark), len(self._mark)) == self._mark
 
-    def _siblings(self) -> list[Path]:
-        """The other files whose names begin like the log's."""
-        stem = self.path.name.partition(".")[0]
-        with suppress(OSError):
-            entries = [path for path in self.path.parent.iterdir() if path.name.startswith(stem) and path.is_file()]
-            return [path for path in entries if path != self.path]
-        return []
+    def _is_recent(self, status: os.stat_result) -> bool:
+        return status.st_mtime_ns + COARSE_NS >= self._modified
 
-    def _open_following(self) -> tuple[Path, IO[bytes]] | None:
+    def _is_older(self, path: Path) -> bool:
+        """Whether a file is empty, or was seen before the open one began."""
+        identity = fingerprint(path)
+        return identity == 0 or (identity is not None and identity in self._older)
+
+    def _select_newer(self, paths: Iterable[Path]) -> list[Path]:
+        """Returns the files that may have lines from after those that were read last."""
+        changed = [path for path, status in stat_files(paths).items() if status.st_mtime_ns >= self._modified]
+        return [path for path in changed if not self._is_older(path)]
+
+    def _list_later(self, neighbors: Neighbors, own: Path | None) -> list[Path]:
+        """Returns the rotated files that are to be read after the open one, whose present name is `own`."""
+        if own is None or own not in neighbors.rotated:
+            newer = self._select_newer(neighbors.rotated)
+            times = [neighbors.namesakes[path].st_mtime_ns for path in newer]
+            is_ordered = all(before < after for before, after in pairwise(times))
+            return newer if is_ordered else newer[-1:]  # Lines in the wrong order would be worse than a loss.
+        later = []
+        for path in neighbors.list_after(own):  # Log4j counts upward, so these names may be those of older files.
+            has_changed = neighbors.namesakes[path].st_mtime_ns > self._modified
+            if has_changed or not self._is_older(path):
+                later.append(path)
+        return later
+
+    def _open_following(self) -> tuple[Path, IO[bytes], Neighbors] | None:
         """Opens the next file that has any bytes, if the open one has been rotated."""
         if self._is_live():
             return None
-        rotated = self._rotated()
-        if self._later[0] != rotated:
-            self._later = rotated, self._after_own(list(rotated))
+        neighbors = Neighbors(self.path)
+        if self._later[0] != neighbors.rotated:
+            self._later = neighbors.rotated, self._list_later(neighbors, self._locate_own(neighbors))
         for path in (*self._later[1], self.path):
             with suppress(FileNotFoundError):
                 file = _open(path) if path != self.path else open_shared(path)
                 is_first = self._file is None and path == self.path
-                if (is_first or _read_at(file, 0, 1)) and self._rotated() == rotated:
+                if (is_first or _read_at(file, 0, 1)) and Neighbors(self.path).rotated == neighbors.rotated:
                     self._later = None, []
-                    return path, file
+                    return path, file, neighbors
                 file.close()
         return None
-
-    def _rotated(self) -> dict[Path, int]:
-        """The log's rotated files with their inodes, oldest first."""
-        siblings = self._siblings()
-        files = {str(path): path for path in (*siblings, self.path) if path.with_suffix("") not in siblings}
-        sets = (found.files.values() for found in named_alike(files) if found.live == self.path)
-        return {path: own.st_ino for some in sets for path in some if path != self.path and (own := _stat(path))}
-
-    def _after_own(self, rotated: list[Path]) -> list[Path]:
-        """The rotated files that are newer than the open one."""
-        stats = {path: own for path in rotated if (own := _stat(path))}
-        mine = self._file and os.fstat(self._file.fileno())
-        found = next((path for path, own in stats.items() if mine and os.path.samestat(own, mine)), None)
-        if found is None and self._file is not None:
-            found = self._locate_own()
-        if found in rotated:
-            return rotated[rotated.index(found) + 1 :]
-        return [path for path, own in stats.items() if own.st_mtime_ns > self._modified]
 
 
 def _stat(path: Path) -> os.stat_result | None:
@@ -252,10 +308,9 @@ def _open(path: Path) -> IO[bytes]:
     file = open_shared(path)
     if not compression_of(file.read(10)):
         return file
-    file.close()
     unpacked = tempfile.TemporaryFile(buffering=0)  # noqa: SIM115 (the caller closes it)
     try:
-        with open_binary(path) as stream:
+        with decompressed(file, str(path), keep_hole=True) as stream:  # Offsets must stay those of the original.
             shutil.copyfileobj(stream, unpacked)
     except BaseException:
         unpacked.close()
@@ -271,6 +326,7 @@ class Feed:
     def __init__(self, limit: float = float("inf")) -> None:
         self._limit, self._buffer, self._is_closed = limit, bytearray(), False
         self._changed = threading.Condition()
+        self._has_begun = False
 
     @classmethod
     def of_pipe(cls, path: Path | None) -> Feed:
@@ -288,8 +344,11 @@ class Feed:
         return feed
 
     def write(self, data: bytes) -> None:
-        """Appends bytes."""
+        """Appends bytes. Only text can be followed, so zeros at its start are always a hole."""
         with self._changed:
+            if not self._has_begun:
+                data = data.lstrip(b"\0")
+                self._has_begun = bool(data)
             self._changed.wait_for(lambda: len(self._buffer) < self._limit)
             self._buffer += data
 
