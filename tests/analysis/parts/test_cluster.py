@@ -2,8 +2,6 @@
 
 import os
 import signal
-import socket
-import subprocess
 import sys
 import time
 from pathlib import Path
@@ -16,6 +14,7 @@ from distributed import Client, LocalCluster
 from benchmarks.recordings import record
 from tests.analysis.parts.forcing import analyze, force_parts
 from tests.analysis.parts.test_files import findings
+from tests.s3_server import free_port, serve_s3
 from tracekit.analysis.parts import cluster as engine
 from tracekit.errors import TracekitError
 from tracekit.trace import storage
@@ -23,21 +22,6 @@ from tracekit.version import TOOL
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_own_folder")]
 SAMPLES = Path(__file__).parents[3] / "sample_traces"
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
-
-
-def settings_for(port):
-    """Nothing may be looked up anywhere else."""
-    return {
-        "AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}", "AWS_ENDPOINT_URL_S3": f"http://127.0.0.1:{port}",
-        "AWS_REGION": "us-east-1", "AWS_DEFAULT_REGION": "us-east-1", "AWS_ACCESS_KEY_ID": "test",
-        "AWS_SECRET_ACCESS_KEY": "test", "AWS_EC2_METADATA_DISABLED": "true", "NO_PROXY": "127.0.0.1",
-        "no_proxy": "127.0.0.1", "AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
-    }  # fmt: skip
 
 
 @pytest.fixture(scope="module")
@@ -48,31 +32,16 @@ def history(tmp_path_factory):
 @pytest.fixture(scope="module")
 def s3(history):
     """A bucket with the history in several files. Yields Arrow's file system."""
-    port = free_port()
-    with pytest.MonkeyPatch.context() as patch:
-        for name, value in settings_for(port).items():
-            patch.setenv(name, value)
-        command = [sys.executable, "-m", "moto.server", "-H", "127.0.0.1", "-p", str(port)]
-        with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as server:
-            try:
-                while server.poll() is None and not _is_listening(port):
-                    time.sleep(0.05)
-                files = pyarrow.fs.S3FileSystem(
-                    endpoint_override=f"http://127.0.0.1:{port}", region="us-east-1", access_key="test",
-                    secret_key="test", allow_bucket_creation=True,
-                )  # fmt: skip
-                files.create_dir("bucket")
-                table = pq.read_table(history)
-                for number, start in enumerate(range(0, len(table), 15_000)):
-                    pq.write_table(table.slice(start, 15_000), f"bucket/run/part-{number}.parquet", filesystem=files)
-                yield files
-            finally:
-                server.terminate()
-
-
-def _is_listening(port):
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
+    with serve_s3() as endpoint:
+        files = pyarrow.fs.S3FileSystem(
+            endpoint_override=endpoint, region="us-east-1", access_key="test", secret_key="test",
+            allow_bucket_creation=True,
+        )  # fmt: skip
+        files.create_dir("bucket")
+        table = pq.read_table(history)
+        for number, start in enumerate(range(0, len(table), 15_000)):
+            pq.write_table(table.slice(start, 15_000), f"bucket/run/part-{number}.parquet", filesystem=files)
+        yield files
 
 
 @pytest.fixture(scope="module")
