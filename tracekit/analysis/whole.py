@@ -265,8 +265,10 @@ def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
         yield Statement(Assumed.COVERAGE, f"some events were not recorded ({count(jumps, 'gap')} in seq)")
     elif trace.outline and (jumps := sum(trace.outline.missing.values())):
         yield Statement(Assumed.COVERAGE, f"{count(jumps, 'event')} not recorded (gaps in seq)")
+    if gaps.in_transport:
+        yield Statement(Assumed.COVERAGE, str(gaps.in_transport))
     if not (gaps.declared_starts or gaps.declared_ends or gaps.partial):
-        whole = f"the recording is {'otherwise ' if jumps else ''}complete"
+        whole = f"the recording is {'otherwise ' if jumps or gaps.in_transport else ''}complete"
         yield Guess(Assumed.COVERAGE, whole, "assumed", "--complete")
     if not gaps.marked_complete:
         yield Statement(Assumed.COVERAGE, "the file is not marked complete, so its end may be missing")

@@ -80,7 +80,7 @@ def _doubts(trace: Trace) -> str:
     if EXCERPT in trace.run.other:
         return json.dumps({name: metadata[name] for name in ("tracekit.run", "tracekit.processes")})
     questions = {name: value for name, value in metadata["tracekit.run"].items() if name in ("unsure", "unread")}
-    if not (suspicious or questions or trace.set_aside.count_of(SkipKind.UNREADABLE)):
+    if not (suspicious or questions or trace.set_aside.count_of(SkipKind.UNREADABLE) or trace.set_aside.losses.count):
         return ""
     kept = {name: metadata[name] for name in ("tracekit.set_aside", "tracekit.accounts") if name in metadata}
     return json.dumps({"tracekit.run": questions, **kept})

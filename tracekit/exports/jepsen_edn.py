@@ -142,7 +142,8 @@ def _left_out(trace: Trace, operations: Operations, *, split: bool) -> tuple[str
     rows = np.concatenate([operations.invoke, operations.completion])
     rows = rows[rows >= 0]
     fields = [name for name, column in trace.columns.items() if name not in WRITTEN and column.present[rows].any()]
-    unsure = operations.doubtful.any() or trace.set_aside.describe_relevant(lambda field: True)
+    lacks_lines = trace.set_aside.describe_relevant(lambda field: True) or trace.set_aside.losses.count
+    unsure = operations.doubtful.any() or lacks_lines
     early, risk = int((operations.invoke < 0).sum()), "a checker may report violations that never happened"
     notes = {
         f"{count(len(trace) - len(rows), 'event')} other than client operations": len(rows) < len(trace),

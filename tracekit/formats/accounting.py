@@ -20,6 +20,7 @@ from tracekit.base.arrow_functions import match_regex
 from tracekit.base.immutable import immutable
 from tracekit.base.words import shorten
 from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.losses import LOSS, list_losses, may_report_loss, parse_loss
 from tracekit.formats.pieces import Text
 from tracekit.formats.text import Clues, Rejects, all_lines, count_of, offsets_of, slices
 from tracekit.trace.accounts import DRAFTED, Account, Shape
@@ -34,7 +35,7 @@ Numbers = Int64 | Sequence[int]
 
 UNEXPLAINED, USED, PASSED_OVER, UNREADABLE, TORN = range(5)
 """What is known about a line."""
-AS_SKIPPED, DISMISSED, HARMLESS = range(3)
+AS_SKIPPED, DISMISSED, HARMLESS, REPORTS_LOSS = range(4)
 """What its shape changes about a line that was skipped."""
 NO_CLUES = Clues()
 SAMPLE = 4000
@@ -256,8 +257,11 @@ class Ledger(Rejects):
             self.ignore(self.unexplained(r"^\s*$"))
         if clues.may_be_torn and self.data and not self.data.endswith(b"\n") and self.status[-1] == UNEXPLAINED:
             self.status[-1] = TORN
+        notices, lost = self._find_losses()
+        self.status[notices] = PASSED_OVER
         groups = list(self._groups(clues, trace))
         relabelled = np.zeros(len(self.status) + 1, np.int8)
+        relabelled[notices] = REPORTS_LOSS
         if clues.dismissed:
             from tracekit.formats.leftovers import is_dismissed
 
@@ -273,7 +277,19 @@ class Ledger(Rejects):
             self.source, self.reader, self.unit, len(status), int((status == USED).sum()),
             int((status == PASSED_OVER).sum()), self._shapes(groups, clues, trace), tuple(self.notes),
         )  # fmt: skip
-        return account, self._set_aside(relabelled)
+        return account, lost + self._set_aside(relabelled)
+
+    def _find_losses(self) -> tuple[Int64, SetAsides]:
+        """Returns the lines that report losses, counting from 0, and the losses. No mapping can ignore them."""
+        places = np.flatnonzero(self.status != USED)
+        if not len(places) or not (self._in_pieces or may_report_loss(self.data)):
+            return places[:0], SetAsides()
+        texts = self.take(places)
+        is_notice = numbers_of(match_regex(texts, LOSS))
+        new = np.flatnonzero(is_notice & self._are_new(places)).tolist()
+        lines = self.line_of(places + self.offset)
+        losses = [parse_loss(int(lines[k]), texts[k].as_py()) for k in new]
+        return places[is_notice], list_losses(self.source, losses)
 
     def result(self) -> SetAsides:
         """Returns what was skipped, before any shape is judged."""

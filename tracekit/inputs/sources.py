@@ -150,7 +150,16 @@ def _mapped(unwrapped: Unwrapped, sources: Sequence[str], mapping: MappingFile, 
 
 def _together(unwrapped: Unwrapped, sources: Sequence[str], read: Read, with_times: bool) -> list[Trace]:
     log = unwrapped.log(sources, with_times=with_times)
-    return [without_repetitions(with_origin(trace, log)) for trace in read(log)]
+    traces = [without_repetitions(with_origin(trace, log)) for trace in read(log)]
+    return [_with_losses(trace, unwrapped, sources) for trace in traces]
+
+
+def _with_losses(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> Trace:
+    """Adds the lines of some sources that the wrapper has lost."""
+    lost = unwrapped.losses_of(sources)
+    if not lost.count:
+        return trace
+    return in_every_reading(lambda reading: replace(reading, set_aside=lost + reading.set_aside), trace)
 
 
 def _each(
@@ -172,7 +181,7 @@ def _each(
         for trace in traces
     ]
     with suppress(TracekitError):
-        run = _join(parts, unwrapped, logs)
+        run = _with_losses(_join(parts, unwrapped, logs), unwrapped, sources)
         idle = [source for source, error in errors.items() if error.kind is ErrorKind.ALL_IGNORED]
         run = _with_unread(run, unwrapped, [s for s in errors if s not in idle], clues or Clues(by_words=True))
         return [_with_unread(run, unwrapped, idle, Clues(dismissed=("...",)))]

@@ -15,35 +15,35 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, isin
-from tracekit.base.immutable import immutable
+from tracekit.base.arrays import Int64, isin
 from tracekit.base.words import listed
 from tracekit.errors import TracekitError
-from tracekit.formats.captures import extract_groups
-from tracekit.formats.text import joined_lines, read_bytes, split_lines, strip_colours
+from tracekit.formats.losses import Loss, list_losses
+from tracekit.formats.text import as_utf8, head_of, joined_lines, read_binary, read_bytes, split_lines, strip_colours
+from tracekit.inputs import journal
 from tracekit.inputs.memory_files import MemoryPath, Origin
-from tracekit.inputs.wrappers import NO_BREAK_SPACE, OWN_TIME, SAMPLE, Wrapper, is_pasted, wrapper_of
+from tracekit.inputs.wrapped_lines import Fields, Lines, concatenate, join_pieces, json_fields, matches, prefix_fields
+from tracekit.inputs.wrappers import (
+    DOCKER_JSON,
+    JOURNAL_EXPORT,
+    JOURNAL_JSON,
+    JOURNAL_PRETTY,
+    JOURNAL_VERBOSE,
+    NO_BREAK_SPACE,
+    OWN_TIME,
+    SAMPLE,
+    Wrapper,
+    is_export,
+    is_pasted,
+    wrapper_of,
+)
 from tracekit.trace.columns import numbers_of
+from tracekit.trace.trace import WITHHELD, SetAsides
 
-MAX_LAYERS, MAX_SOURCES = 4, 1000
-
-
-@immutable
-class Lines:
-    """A log's lines without some wrappers, with what those said. Sources and times are null where they said nothing."""
-
-    numbers: Int64
-    texts: pa.Array
-    sources: pa.Array
-    times: pa.Array
-
-    def take(self, rows: Int64) -> Lines:
-        """Returns some of the lines."""
-        return Lines(self.numbers[rows], self.texts.take(rows), self.sources.take(rows), self.times.take(rows))
-
-
-Fields = dict[str, pa.Array]
-"""What a wrapper says about each line: its `text`, and any of `source`, `host`, `program`, `pid`, `time`, `partial`."""
+MAX_LAYERS = 5
+MAX_SOURCES = 1000
+DOCKER_PIECE = 1 << 14
+DOCKER_NAMES = ("kubernetes/pod_name", "container_name", "attrs/tag")
 
 
 class Unwrapped:
@@ -52,28 +52,29 @@ class Unwrapped:
     Attributes
     ----------
     removed: the wrappers, from the outside in.
-    unended_line: the number of a last line that lacks its line feed, or 0.
     sources: the containers, hosts or programs that wrote the lines. A single one goes by the file's name instead.
     """
 
     def __init__(self, path: Path, encoding: str = "") -> None:
-        self.path, data = path, read_bytes(path, encoding)
+        self.path = path
+        self._losses: list[tuple[Loss, Int64 | None]] = []  # each with some lines of its sources, if they are known
+        data = _read_text(path, encoding)
         self.removed = ["colours"] if b"\x1b[" in data else []
         if is_pasted(data):
             data = data.replace(NO_BREAK_SPACE.encode(), b" ")
             self.removed.append("no-break spaces")
         numbers, texts = split_lines(strip_colours(data))
         # A JSON wrapper that can be read shows that its line is whole.
-        is_ended = data.endswith((b"\n", b"\r", b"}")) or not len(numbers)
-        self.unended_line = 0 if is_ended else int(numbers[-1])
+        is_unended = np.zeros(len(numbers), np.bool_)
+        is_unended[-1:] = not data.endswith((b"\n", b"\r", b"}"))
         unknown = pa.nulls(len(texts), pa.large_string())
-        lines = Lines(numbers, texts, unknown, unknown)
+        lines = Lines(numbers, texts, unknown, unknown, is_unended)
         for _ in range(MAX_LAYERS):
             wrapper = wrapper_of([text for text in lines.texts[:SAMPLE].to_pylist() if text.strip()])
             if wrapper is None:
                 break
             self.removed.append(wrapper.name)
-            lines = _remove(wrapper, lines)
+            lines = self._remove(wrapper, lines)
         self.lines = lines
         named = pc.fill_null_backward(pc.fill_null_forward(lines.sources)).fill_null("").dictionary_encode()
         self.sources: list[str] = _as_file_names(named.dictionary.to_pylist()) or [""]
@@ -85,6 +86,43 @@ class Unwrapped:
                 "TK201", f"the file has lines from more than {MAX_SOURCES:,} containers or programs", at=str(path),
                 help="keep only the lines from your system, for example with grep",
             )  # fmt: skip
+
+    def _remove(self, wrapper: Wrapper, lines: Lines) -> Lines:
+        """Removes one wrapper, joins the lines that it has cut, and notes those that it has lost."""
+        if wrapper in (JOURNAL_EXPORT, JOURNAL_VERBOSE):
+            rows, fields, damage = journal.read_fields(lines.numbers, lines.texts)
+            self._losses += [(loss, None) for loss in damage]
+            lines = lines.take(rows)
+        else:
+            fields = _read_fields(wrapper, lines.texts)
+        if "pid" in fields:  # The lines have passed through journald or syslog.
+            fields["text"] = journal.without_blobs(fields["text"])
+            is_notice = journal.find_notices(fields)
+            if is_notice.any():
+                self._losses += journal.locate_drops(fields, lines.numbers, is_notice)
+                fields = {name: column.filter(~is_notice) for name, column in fields.items()}
+                lines = lines.take(np.flatnonzero(~is_notice))
+
+        lines = join_pieces(_with_fields(lines, fields), fields)
+        if lines.texts.null_count:
+            withheld = lines.numbers[numbers_of(lines.texts.is_null())].tolist()
+            self._losses += [(Loss(line, 1, WITHHELD, ""), np.array([line])) for line in withheld]
+            lines = replace(lines, texts=lines.texts.fill_null(""))
+        return _split_messages(lines) if wrapper in (DOCKER_JSON, JOURNAL_JSON) else lines
+
+    def losses_of(self, sources: Sequence[str]) -> SetAsides:
+        """Returns the lines that some sources may have lost. A source with no line left may be one of their kind."""
+        if not self._losses:
+            return SetAsides()
+        has_text = isin(self.source_codes, self.source_codes[matches(self.lines.texts, ".")])
+        is_chosen = ~has_text
+        is_chosen[self.rows_of(sources)] = True
+
+        def has_chosen(numbers: Int64) -> bool:
+            return bool(is_chosen[np.searchsorted(self.lines.numbers, numbers, "right") - 1].any())
+
+        losses = [loss for loss, numbers in self._losses if numbers is None or has_chosen(numbers)]
+        return list_losses(self.path.name, losses)
 
     def rows_of(self, sources: Sequence[str]) -> Int64:
         """Returns the rows of some sources' lines."""
@@ -104,7 +142,7 @@ class Unwrapped:
             is_unwrapped=True,
         )  # fmt: skip
         text = joined_lines(texts)
-        is_unended = len(texts) > 0 and lines.numbers[-1] == self.unended_line
+        is_unended = len(texts) > 0 and lines.is_unended[-1]
         return MemoryPath.of_file(path, text.removesuffix(b"\n") if is_unended else text, origin)
 
     def path_of(self, sources: Sequence[str]) -> Path:
@@ -119,54 +157,52 @@ class Unwrapped:
         return bool(self.lines.times.null_count < len(self.source_codes) and 4 * with_own < len(some))
 
 
-def _remove(wrapper: Wrapper, lines: Lines) -> Lines:
-    fields = _from_json(wrapper.keys, lines.texts) if wrapper.keys else _from_prefix(wrapper.start, lines.texts)
-    sources = fields.get("source") if "host" not in fields else _name_programs(fields)
-    if sources is not None and lines.sources.null_count < len(sources):  # the outer wrapper knows better
-        sources = None
-    lines = Lines(
-        lines.numbers,
-        fields["text"],
-        lines.sources if sources is None else sources,
-        pc.coalesce(fields["time"], lines.times) if "time" in fields else lines.times,
-    )
-    if "partial" in fields:
-        lines = _join_pieces(lines, numbers_of(fields["partial"].is_valid()))
-    return _split_at_feeds(lines) if wrapper.keys else lines
+def _read_text(path: Path, encoding: str) -> bytes:
+    if is_export(head_of(path)):
+        return as_utf8(journal.spell_out_binary_fields(read_binary(path)), encoding)
+    return read_bytes(path, encoding)
 
 
-def _from_prefix(start: str, texts: pa.Array) -> Fields:
-    fields = {"text": pc.replace_substring_regex(texts, start, "", max_replacements=1)}
-    if names := list(re.compile(start).groupindex):
-        captures = extract_groups(texts, start)
-        for position, name in enumerate(names):
-            cells = pc.struct_field(captures, [position])
-            fields[name] = pc.if_else(pc.equal(cells, ""), None, cells)
+def _read_fields(wrapper: Wrapper, texts: pa.Array) -> Fields:
+    if wrapper is DOCKER_JSON:
+        return _read_docker(texts)
+    if wrapper is JOURNAL_JSON:
+        return journal.read_json(texts)
+    if wrapper is JOURNAL_PRETTY:  # The lines of an entry are the pieces of its JSON.
+        continues = matches(texts, r"^\{$|^\s")
+        return {"text": texts, "partial": pa.array(continues, mask=~continues)}
+    fields = prefix_fields(wrapper.start, texts)
+    if "seconds" in fields:
+        fields["time"] = journal.format_microseconds(pc.replace_substring(fields["seconds"], ".", ""))
     return fields
 
 
-def _from_json(keys: dict[str, tuple[str, ...]], texts: pa.Array) -> Fields:
-    from tracekit.mappings.rows import json_strings
+def _read_docker(texts: pa.Array) -> Fields:
+    """Reads Docker's JSON, in which only the last piece of a line has a line feed."""
+    members = json_fields(texts, ("log", "time", "stream", "source", *DOCKER_NAMES))
+    sources = pc.coalesce(*(members[name] for name in DOCKER_NAMES))
+    has_feed = numbers_of(pc.ends_with(members["log"], "\n").fill_null(False))
+    sizes = numbers_of(pc.binary_length(members["log"]).fill_null(0))
+    # Some collectors remove all line feeds. Then only its size shows a piece.
+    source_codes = numbers_of(sources.fill_null("").dictionary_encode().indices)
+    keeps_feeds = isin(source_codes, source_codes[has_feed])
+    continues = ~has_feed & (sizes >= np.where(keeps_feeds, 1, DOCKER_PIECE))
+    return {
+        "text": pc.coalesce(members["log"], texts),
+        "time": members["time"],
+        "source": sources,
+        "stream": pc.coalesce(members["stream"], members["source"]),
+        "partial": pa.array(continues, mask=~continues),
+    }
 
-    fields = {name: pc.coalesce(*json_strings(texts, pointers)) for name, pointers in keys.items()}
-    if "host" in fields:  # journald counts microseconds, and writes a message with control characters as its bytes
-        is_number = pc.match_substring_regex(fields["time"], r"^\d{1,17}$")
-        micros = pc.if_else(is_number, fields["time"], None).cast(pa.int64()).cast(pa.timestamp("us"))
-        fields["time"] = _concatenate(pc.replace_substring(micros.cast(pa.large_string()), " ", "T"), "Z")
-        fields["text"] = _from_byte_lists(fields["text"], pc.match_substring_regex(texts, r'"MESSAGE" ?: ?\['))
-    else:  # Docker cuts a long line into pieces of 16 KiB, of which only the last has a line feed
-        is_piece = pc.and_(
-            pc.greater_equal(pc.binary_length(fields["text"]), 1 << 14), pc.invert(pc.ends_with(fields["text"], "\n"))
-        )
-        fields["partial"] = pc.if_else(is_piece, fields["text"], None)
-    fields["text"] = pc.coalesce(pc.replace_substring_regex(fields["text"], r"\x1b\[[0-9;]*m|\r?\n$", ""), texts)
-    return fields
 
-
-def _from_byte_lists(texts: pa.Array, are_lists: pa.Array) -> pa.Array:
-    lists = texts.filter(are_lists).fill_null("").to_pylist()
-    decoded = [bytes(int(n) % 256 for n in re.findall(r"\d{1,3}", text)).decode("utf-8", "replace") for text in lists]
-    return pc.replace_with_mask(texts, are_lists, pa.array(decoded, texts.type))
+def _with_fields(lines: Lines, fields: Fields) -> Lines:
+    """Returns the lines with a wrapper's texts, times and sources. An outer wrapper knows the sources better."""
+    sources = lines.sources
+    if sources.null_count == len(sources):
+        sources = _name_programs(fields) if "host" in fields else fields.get("source", sources)
+    times = pc.coalesce(fields["time"], lines.times) if "time" in fields else lines.times
+    return replace(lines, texts=fields["text"], sources=sources, times=times)
 
 
 def _name_programs(fields: Fields) -> pa.Array:
@@ -175,7 +211,7 @@ def _name_programs(fields: Fields) -> pa.Array:
     A new pid is a restart of the same program, unless the lines of two pids alternate.
     """
     parts = [fields.get(name, fields["host"]).fill_null("") for name in ("host", "program", "pid")]
-    writers = pc.if_else(fields["program"].is_valid(), _concatenate(parts[0], "\t", parts[1], "\t", parts[2]), None)
+    writers = pc.if_else(fields["program"].is_valid(), concatenate(parts[0], "\t", parts[1], "\t", parts[2]), None)
     encoded = writers.dictionary_encode()
     codes, rows = numbers_of(encoded.indices.fill_null(len(encoded.dictionary))), np.arange(len(writers))
     first, last = np.zeros((2, len(encoded.dictionary) + 1), np.int64)
@@ -200,27 +236,14 @@ def _as_file_names(sources: Sequence[str]) -> list[str]:
     return names if len(set(names)) == len(names) else [f"{name}-{k}" for k, name in enumerate(names, 1)]
 
 
-def _join_pieces(lines: Lines, continues: Bool) -> Lines:
-    """Appends to each piece of a long line the pieces that follow it."""
-    if not continues.any():
-        return lines
-    starts = np.flatnonzero(np.append(True, ~continues[:-1]))
-    pieces = pa.LargeListArray.from_arrays(np.append(starts, len(continues)), lines.texts)
-    return replace(lines.take(starts), texts=pc.binary_join(pieces, pa.scalar("", pa.large_string())))
-
-
-def _split_at_feeds(lines: Lines) -> Lines:
-    pieces = pc.split_pattern(lines.texts, "\n")
+def _split_messages(lines: Lines) -> Lines:
+    """Turns strings from JSON into lines without colors."""
+    pieces = pc.split_pattern(pc.replace_substring_regex(lines.texts, r"\x1b\[[0-9;]*m|\r?\n$", ""), "\n")
     return replace(lines.take(numbers_of(pc.list_parent_indices(pieces))), texts=pieces.flatten())
 
 
 def _with_times(lines: Lines) -> pa.Array:
     """Puts the time before each line, or into it if it is a JSON object."""
-    in_front = _concatenate(lines.times, " ", lines.texts)
-    inside = _concatenate('{"time":"', lines.times, '",', pc.utf8_slice_codeunits(lines.texts, 1))
+    in_front = concatenate(lines.times, " ", lines.texts)
+    inside = concatenate('{"time":"', lines.times, '",', pc.utf8_slice_codeunits(lines.texts, 1))
     return pc.coalesce(pc.if_else(pc.match_substring_regex(lines.texts, r'^\{ ?"'), inside, in_front), lines.texts)
-
-
-def _concatenate(*parts: pa.Array | str) -> pa.Array:
-    typed = (pa.scalar(part, pa.large_string()) if isinstance(part, str) else part for part in (*parts, ""))
-    return pc.binary_join_element_wise(*typed)

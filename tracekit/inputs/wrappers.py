@@ -24,6 +24,11 @@ OWN_TIME = r'^[^={]{0,40}\d\d:\d\d:\d\d|^\W{0,2}1\d{9}|^\s*\{.*"(?i:@?timestamp|
 NO_BREAK_SPACE = "\u00a0"
 PASTED = r'(?m)^(?=.*\xa0)[^{";\n]{0,80}\d\d:\d\d:\d\d[\d.,:+Z-]*[ \xa0\]]'
 """Matches a line of a text log that has a no-break space, as after copying it from a web page."""
+WRITER = r" (?P<host>\w[\w.-]*) (?P<program>[\w.@/()-]+)(?:\[(?P<pid>\d+)\])?:(?: |$)"
+"""Matches what follows the time in a syslog header."""
+ZONE_NAME = r"(?:[A-Z]{3,4}|[+-]\d{2,4})"
+EXPORT = re.compile(rb"\s*(?:[A-Z0-9_]++=.*+\n)*?__REALTIME_TIMESTAMP=\d+\r?\n")
+"""Matches the start of ``journalctl -o export``."""
 LEVEL = r"(?i)trace|debug|info|notice|warn|warning|error|fatal|critical"
 
 
@@ -35,16 +40,14 @@ class Wrapper:
     ----------
     name: completes "removed from each line:".
     start: matches the start of a wrapped line, in Python and in RE2. Its groups are the fields: `source`, or `host`
-        with `program` and `pid`; `time`; and `partial` for a line that goes on in the next.
+        with `program` and `pid`; `time`; and `partial` for a line that goes on in the next of its `stream`.
     is_likely: whether some matches are this wrapper, and not a part of the program's own lines.
-    keys: for a wrapper that is a JSON object, the JSON pointers of each field.
     certain: matches a line that shows this wrapper even if most lines lack it, as after the output of a build.
     """
 
     name: str
     start: str
     is_likely: Callable[[Sequence[re.Match[str]]], bool] = lambda matches: True
-    keys: dict[str, tuple[str, ...]] | None = None
     certain: str = ""
 
 
@@ -97,7 +100,7 @@ def _is_syslog(matches: Sequence[re.Match[str]]) -> bool:
         return True
     programs = {match["program"] for match in matches}
     has_pids = 2 * sum(bool(match["pid"]) for match in matches) >= len(matches)
-    is_one_daemon = len(programs) == 1 and not matches[0]["time"][0].isdigit()
+    is_one_daemon = len(programs) == 1 and matches[0].groupdict().get("time", "")[:1].isalpha()
     return (has_pids or is_one_daemon) and not _are_actions(programs)
 
 
@@ -109,26 +112,28 @@ def _is_added_time(matches: Sequence[re.Match[str]]) -> bool:
     return all(re.search(r"\.\d{9}", match["time"]) for match in matches) or _mostly(rf"{OWN_TIME}|^\{{", matches)
 
 
+def _are_entries(matches: Sequence[re.Match[str]]) -> bool:
+    return any('"__REALTIME_TIMESTAMP"' in match.string for match in matches)
+
+
+DOCKER_JSON = Wrapper(
+    "Docker's JSON",
+    r'^\{(?:.*, ?)?"log": ?"',
+    lambda matches: all(re.search(r'"(?:stream|source)": ?"std(?:out|err)"', m.string) for m in matches[:5]),
+)
+JOURNAL_JSON = Wrapper("journald's JSON", r'^\{.*"__REALTIME_TIMESTAMP" ?:')
+JOURNAL_PRETTY = Wrapper("journalctl's indentation", r'^\s+"__REALTIME_TIMESTAMP" ?:')
+JOURNAL_EXPORT = Wrapper("journald's fields", r"^__REALTIME_TIMESTAMP=\d+$")
+JOURNAL_VERBOSE = Wrapper("journald's fields", rf"^[A-Z][a-z]{{2}} (?P<time>{ISO}) {ZONE_NAME} \[s=.*\]")
 WRAPPERS = (
     Wrapper("the line number", r"^ {0,5}\d{1,9}\t", _are_line_numbers),
+    DOCKER_JSON,
+    JOURNAL_JSON,
+    Wrapper("journalctl's separator", r"^(?:data: |\x1e)", _are_entries),
     Wrapper(
-        "Docker's JSON",
-        r'^\{(?:.*, ?)?"log": ?"',
-        lambda matches: all(re.search(r'"(?:stream|source)": ?"std(?:out|err)"', m.string) for m in matches[:5]),
-        {"text": ("/log",), "time": ("/time",), "source": ("/kubernetes/pod_name", "/container_name", "/attrs/tag")},
+        "the container runtime's prefix",
+        rf"^(?P<time>{ISO}) std(?P<stream>out|err) (?:F|(?P<partial>P))(?::\S*)?(?: |$)",
     ),
-    Wrapper(
-        "journald's JSON",
-        r'^\{.*"__REALTIME_TIMESTAMP" ?:',
-        keys={
-            "text": ("/MESSAGE",),
-            "time": ("/__REALTIME_TIMESTAMP",),
-            "host": ("/_HOSTNAME",),
-            "pid": ("/_PID",),
-            "program": ("/CONTAINER_NAME", "/SYSLOG_IDENTIFIER", "/_COMM"),
-        },
-    ),
-    Wrapper("the container runtime's prefix", rf"^(?P<time>{ISO}) std(?:out|err) (?:F|(?P<partial>P))(?: |$)"),
     Wrapper("kubectl's prefix", r"^\[pod/(?P<host>[^/\]]+)/(?P<program>[^/\]]+)\](?: |$)"),
     Wrapper(
         "Docker Compose's prefix",
@@ -138,10 +143,12 @@ WRAPPERS = (
     ),
     Wrapper(
         "the syslog header",
-        rf"^(?:<\d+>)?(?:[A-Z][a-z]{{2}} )??(?P<time>{ISO}|{YEARLESS})(?: [A-Z]{{3,4}})?? (?P<host>\w[\w.-]*) "
-        r"(?P<program>[\w.@/()-]+)(?:\[(?P<pid>\d+)\])?:(?: |$)",
+        rf"^(?:<\d+>)?(?:[A-Z][a-z]{{2}} )??(?P<time>{ISO}|{YEARLESS})(?: {ZONE_NAME})??{WRITER}",
         _is_syslog,
     ),
+    Wrapper("the syslog header", rf"^(?P<seconds>\d{{10}}\.\d{{6}}){WRITER}", _is_syslog),
+    # The time since a boot is left out, since it cannot be compared between hosts or boots.
+    Wrapper("the syslog header", rf"^\[ *\d+\.\d{{6}}[ <>*\d.]*\]{WRITER}", _is_syslog),
     Wrapper(
         "the syslog header",
         rf"^<\d+>1 (?P<time>{ISO}) (?P<host>\S+) (?P<program>\S+) (?P<pid>\S+) \S+ (?:-|(?:\[[^\]]*\])+)(?: |$)",
@@ -160,12 +167,30 @@ def wrapper_of(lines: Sequence[str]) -> Wrapper | None:
     for heading in (FENCE, HEADINGS):
         if lines and re.match(heading.start, lines[0]):
             return heading
+    if style := _style_with_long_entries(lines):
+        return style
     for wrapper in WRAPPERS:
         matches = list(filter(None, map(re.compile(wrapper.start).match, lines)))
         is_common = 2 * len(matches) >= len(lines) or (wrapper.certain and re.search(wrapper.certain, "\n".join(lines)))
         if matches and is_common and wrapper.is_likely(matches):
             return wrapper
     return None
+
+
+def _style_with_long_entries(lines: Sequence[str]) -> Wrapper | None:
+    """Recognizes the output styles of journalctl that have a line for each field."""
+    first = next((line for line in lines if not line.startswith("-- ")), "")
+    if " [s=" in first and re.match(JOURNAL_VERBOSE.start, first):
+        return JOURNAL_VERBOSE
+    for start, style in ((r"\{$", JOURNAL_PRETTY), (r"[A-Z0-9_]+=", JOURNAL_EXPORT)):
+        if re.match(start, first) and any(re.match(style.start, line) for line in lines):
+            return style
+    return None
+
+
+def is_export(data: bytes) -> bool:
+    """Whether a file is the output of ``journalctl -o export``, which may have any bytes in it."""
+    return EXPORT.match(data[:HEAD].removeprefix(codecs.BOM_UTF8)) is not None
 
 
 def is_pasted(data: bytes) -> bool:
@@ -177,7 +202,7 @@ def is_pasted(data: bytes) -> bool:
 def is_wrapped(head: bytes) -> bool:
     """Whether the lines of a file have a wrapper, colors or no-break spaces. This looks at a few lines only."""
     if b"\0" in head[:HEAD]:
-        return False
+        return is_export(head)
     text = head[:HEAD].removeprefix(codecs.BOM_UTF8).decode("utf-8", "replace")
     lines = [line.rstrip("\r") for line in text.split("\n", SAMPLE)[:SAMPLE] if line.strip()]
     return "\x1b[" in text or is_pasted(head) or wrapper_of(lines) is not None

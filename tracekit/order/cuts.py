@@ -298,6 +298,8 @@ def unjoined(order: HappensBefore, cut: Cut | None = None) -> str:
     trace, messages = order.trace, order.messages
     if order.recovered is not None:
         return ""  # Vector clocks already give the whole past of each event.
+    if lost := trace.set_aside.describe_losses():
+        return Statement(Why.EVENTS_MISSING, f"{lost}, which may have recorded a message")
     whole = np.ones(len(trace), np.bool_)
     inside = whole if cut is None else order.program.index < cut.counts[trace.process]
     outside = whole if cut is None else ~inside

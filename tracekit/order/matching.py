@@ -280,7 +280,7 @@ def _whole_until(trace: Trace, program: ProgramOrder, peer: NDArray[np.int64]) -
     or receive without a peer, and a sequence number used twice, also end the prefix.
     """
     until = np.diff(program.starts)
-    if trace.set_aside.describe_relevant(lambda name: name in ("seq", "peer")):
+    if trace.set_aside.describe_relevant(lambda name: name in ("seq", "peer")) or trace.set_aside.losses.count:
         return np.zeros_like(until)
     rows, step = program.rows, program.steps(trace)
     nameless = trace.is_kind(Kind.SEND, Kind.RECEIVE)[rows] & (peer[rows] == NOBODY)

@@ -165,7 +165,8 @@ def _head(result: RunResult, width: int) -> str:
             continue
         first = next((f", first at {s['place']}" for s in trace.set_aside_first if s["reason"] == reason), "")
         ignored = f"  {count(number, 'line')} {reason}"
-        skipped = f"  skipped: {number:,} × {reason}{first}"
+        label = "lost" if skip_kind(reason) is SkipKind.LOST else "skipped"
+        skipped = f"  {label}: {number:,} × {reason}{first}"
         lines += wrapped(clean(ignored if skip_kind(reason) is SkipKind.IGNORED else skipped), width)
     return "\n".join(lines)
 

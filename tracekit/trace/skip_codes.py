@@ -153,7 +153,13 @@ REASONS: Mapping[Skipped, tuple[str, ...]] = {
         "a term or vote that a restart undid; it may never have reached the disk or another member",
         "a term that a restart undid; it may never have reached the disk or another server",
     ),
-    Skipped.LOST: ("lines may have been lost", "the receiver refused a request, so spans are missing"),
+    Skipped.LOST: (
+        "journald's rate limit dropped an earlier message",
+        "journald's rate limit dropped the message",
+        "the message is missing or incomplete; run journalctl with --all",
+        "lines may have been lost",
+        "the receiver refused a request, so spans are missing",
+    ),
 }
 """The sentences of each code. A star stands for a name or a number."""
 

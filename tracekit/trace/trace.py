@@ -47,10 +47,13 @@ NOT_MATCHED = "the expression finds no event here"
 IGNORED = "ignored, as the mapping says"
 TORN = "a torn line: its writer was stopped while writing it"
 NO_CONTEXT = "the line has no traceparent"
+DROPPED = "journald's rate limit dropped the message"
+DROPPED_EARLIER = "journald's rate limit dropped an earlier message"
+WITHHELD = "the message is missing or incomplete; run journalctl with --all"
 
 
 class SkipKind(Enum):
-    """What a skipped row means for a verdict. Only an unreadable row can hide an event."""
+    """What a skipped row means for a verdict. Only an unreadable or a lost row can hide an event."""
 
     UNREADABLE = auto()
     OTHER_OUTPUT = auto()
@@ -59,12 +62,15 @@ class SkipKind(Enum):
     """The user's mapping leaves the line out."""
     TORN = auto()
     """The writer was killed in the middle of the line. The call had not returned, so nobody saw its event."""
+    LOST = auto()
+    """The log says that the line is missing. This counts like a gap in `seq`."""
 
 
 _SKIP_KINDS = {
     **dict.fromkeys((NOT_AN_EVENT, NO_EVENT, NOT_MATCHED, NO_CONTEXT), SkipKind.OTHER_OUTPUT),
     IGNORED: SkipKind.IGNORED,
     TORN: SkipKind.TORN,
+    **dict.fromkeys((DROPPED, DROPPED_EARLIER, WITHHELD), SkipKind.LOST),
 }
 """Stored traces identify a reason by its sentence. The sentences therefore never change."""
 
@@ -131,10 +137,33 @@ class SetAsides:
         """Returns how many rows and fields of one kind were skipped."""
         return sum(number for reason, number in self.counts.items() if skip_kind(reason) is kind)
 
+    @property
+    def losses(self) -> SetAsides:
+        """The part that stands for lost lines."""
+        return self._select(lambda kind: kind is SkipKind.LOST)
+
+    @property
+    def without_losses(self) -> SetAsides:
+        """The part that stands for lines of the input."""
+        return self._select(lambda kind: kind is not SkipKind.LOST)
+
+    def _select(self, is_wanted: Callable[[SkipKind], bool]) -> SetAsides:
+        counts = {reason: number for reason, number in self.counts.items() if is_wanted(skip_kind(reason))}
+        return SetAsides(counts, tuple(entry for entry in self.first if is_wanted(skip_kind(entry.reason))))
+
+    def describe_losses(self) -> str:
+        """Describes the lines that the log says are missing. Returns an empty string if there are none."""
+        lost = self.losses
+        if not lost.count:
+            return ""
+        first = f" (first: {lost.first[0].place})" if lost.first else ""
+        return f"the log has lost {count(lost.count, 'line')}{first}"
+
     def __str__(self) -> str:
         """Returns a summary such as ``3 rows skipped, 4 lines ignored``, which is empty if nothing was skipped."""
         ignored = self.count_of(SkipKind.IGNORED)
-        parts = ((self.count - ignored, "row", "skipped"), (ignored, "line", "ignored"))
+        lost = self.count_of(SkipKind.LOST)
+        parts = ((self.count - ignored - lost, "row", "skipped"), (ignored, "line", "ignored"), (lost, "line", "lost"))
         return ", ".join(f"{count(number, unit)} {what}" for number, unit, what in parts if number)
 
     def describe_relevant(self, matters: Callable[[str], bool]) -> str:

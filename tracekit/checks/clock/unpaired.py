@@ -90,7 +90,7 @@ def can_count(clocks: LogicalClocks) -> bool:
     if not trace.is_kind(Kind.RECEIVE).any() or not is_stamped.all():
         return False
     gaps = clocks.execution.derive(Gaps)
-    return not len(gaps.rows_after_gap) and not gaps.skipped(lambda field: field == "peer")
+    return not len(gaps.rows_after_gap) and not gaps.in_transport and not gaps.skipped(lambda field: field == "peer")
 
 
 def _counts_from_start(clocks: CountingClocks) -> bool:

@@ -25,6 +25,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.base.words import listed
 from tracekit.checks.consistency.history import History, from_several_logs, history_of, transactional
+from tracekit.checks.consistency.lost_lines import time_of_first_loss
 from tracekit.checks.rules.gaps import Gaps, without_gaps
 from tracekit.execution import Execution, Options
 from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions
@@ -112,6 +113,9 @@ def doubts_of(execution: Execution) -> Doubts:
         in_seq = gaps.in_seq(trace.process[after_gaps])
         assert in_seq is not None, "there are gaps"
         missing.append((in_seq, _time_of_first_gap(execution, after_gaps, time)))
+    if gaps.in_transport:
+        since = time_of_first_loss(trace, time)
+        missing.append((gaps.in_transport, ALWAYS if since is None else since))
     if unclosed := _unclosed_log(execution):
         missing.append((unclosed, first_to_end(clients)))
     missing += _unrecorded_sends(execution, time)

@@ -52,7 +52,8 @@ def _missing(sentence: str, **facts: Any) -> Statement:
 def without_gaps(trace: Trace) -> Trace:
     """The trace without its cut ends and declared gaps. Use it on a part that is known to lack nothing."""
     outline = trace.outline and replace(trace.outline, missing={})
-    return replace(trace, complete=True, run=replace(trace.run, coverage={}), outline=outline)
+    skipped = trace.set_aside.without_losses
+    return replace(trace, complete=True, run=replace(trace.run, coverage={}), outline=outline, set_aside=skipped)
 
 
 def with_coverage_renamed(trace: Trace, renamed: Iterable[tuple[str, str]]) -> Trace:
@@ -126,13 +127,19 @@ class Gaps:
         """The rows whose `seq` jumps, in ascending order. The events just before them are not recorded."""
         return self.execution.program_order.gaps(self.trace)
 
+    @cached_property
+    def in_transport(self) -> Statement | None:
+        """Describes the lines that the log says it has lost. They are a gap in the `seq` of any process."""
+        sentence = self.trace.set_aside.describe_losses()
+        return _missing(sentence) if sentence else None
+
     def in_seq(self, processes: NDArray[np.integer[Any]] | None = None) -> Statement | None:
         """Describes the gaps in `seq` of the processes with these codes, or of all processes."""
         rows = self.rows_after_gap
         if processes is not None:
             rows = rows[isin(self.trace.process[rows], processes)]
         if not len(rows):
-            return self._in_other_parts(processes)
+            return self._in_other_parts(processes) or self.in_transport
         more = f" and in {len(rows) - 1:,} more places" if len(rows) > 1 else ""
         return _missing(f"events before {self.trace.event(int(rows[0]))}{more} are not recorded (gaps in seq)")
 
@@ -283,7 +290,7 @@ class DeclaredWhole:
     @cached_property
     def nothing_skipped(self) -> Bool:
         """Shape (processes,): which are declared whole, in a complete file of which no row was skipped."""
-        intact = self.gaps.marked_complete and not self.gaps.skipped(lambda field: False)
+        intact = self.gaps.marked_complete and not self.gaps.skipped(lambda field: False) and not self.gaps.in_transport
         return are_among(self.trace.processes, self.gaps.declared_whole) & intact
 
     def why_incomplete(self, process: int) -> Statement | None:
@@ -314,7 +321,8 @@ class DeclaredWhole:
 
     @cached_property
     def _file_gap(self) -> Statement | None:
-        return self.gaps.skipped(lambda field: field in MATCHING_FIELDS) or self.gaps.unmarked_file
+        skipped = self.gaps.skipped(lambda field: field in MATCHING_FIELDS)
+        return skipped or self.gaps.in_transport or self.gaps.unmarked_file
 
     def _log_gap(self, process: int) -> Statement | None:
         run, outline = whole_run(self.execution), self.trace.outline
@@ -373,6 +381,8 @@ def visible_gap(execution: Execution, unreadable: Statement | None) -> Statement
 def gap_or_open_end(execution: Execution) -> Statement | None:
     """Why some event may be missing, even after the last recorded one; None if the file is complete and has no gap."""
     gaps = execution.derive(Gaps)
+    if gaps.in_transport:
+        return gaps.in_transport
     if skipped := execution.trace.set_aside.count:
         return Statement(
             Why.INPUT_SKIPPED, f"{skipped:,} {'row or field was' if skipped == 1 else 'rows or fields were'} skipped"

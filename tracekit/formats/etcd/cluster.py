@@ -67,7 +67,9 @@ def _combine(fragments: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]
         bounds=declared.bounds,
     )
     path = ", ".join(Path(trace.path or "").name for trace in fragments)
-    return [replace(servers, run=run, path=path), *(_with_names(trace, _names(files)) for trace in others)]
+    lost = sum((trace.set_aside.losses for trace in fragments), SetAsides())  # A file does not know its wrapper's.
+    servers = replace(servers, run=run, path=path, set_aside=lost + servers.set_aside.without_losses)
+    return [servers, *(_with_names(trace, _names(files)) for trace in others)]
 
 
 def _servers(files: Sequence[File]) -> Trace:

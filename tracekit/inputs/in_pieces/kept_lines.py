@@ -21,6 +21,7 @@ from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.formats import authors
 from tracekit.formats.captures import bytes_of
+from tracekit.formats.losses import LOSS
 from tracekit.formats.pieces import after_last_line
 from tracekit.formats.stamps import find_stamps
 from tracekit.formats.text import all_lines, split_lines, strip_colours, valid_utf8
@@ -176,7 +177,7 @@ def _may_matter(texts: pa.Array, mapping: MappingFile) -> Bool:
         keep[own] = True
     keep[_borders(own[stamps.present], stamps.ns[stamps.present], np.cumsum(keep))] = True
     keep[others[list(authors.captions_in(texts.take(others)))]] = True
-    keep[others[numbers_of(pc.match_substring_regex(texts.take(others), authors.BREAK))]] = True
+    keep[others[numbers_of(pc.match_substring_regex(texts.take(others), f"{authors.BREAK}|{LOSS}"))]] = True
     return keep
 
 

@@ -1,0 +1,51 @@
+"""Recognizes the lines in which journald says that messages are missing, with or without their wrapper."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from tracekit.base.words import shorten
+from tracekit.trace.trace import DROPPED_EARLIER, WITHHELD, SetAside, SetAsides
+
+SUPPRESSED = r'Suppressed (?P<count>\d{1,10}) messages from (?P<unit>[^\s"]+\.[a-z]+|/[^\s"]*)'
+"""Matches the message of journald's rate limit. It names a unit, or in old versions a control group."""
+BLOB = r"\[[\d.]+[BKMG] blob data\]"
+"""Matches what journalctl prints for a message with control characters, unless it is given ``--all``."""
+LOSS = (
+    rf'(?:^|journal[\w.@-]*(?:\[\d+\])?: |"MESSAGE" ?: ?"){SUPPRESSED}(?:"|\s*$)'
+    rf'|\]: {BLOB}\s*$|"MESSAGE" ?: ?null'
+)
+"""Finds a loss in a line that still has its wrapper or never had one, in Python and in RE2."""
+
+
+class Loss(NamedTuple):
+    """Lines that are missing from a log. line: where they belong. size: how many they are."""
+
+    line: int
+    size: int
+    reason: str
+    text: str
+
+
+def may_report_loss(data: bytes) -> bool:
+    """Whether it is worth searching the lines of a text for `LOSS`."""
+    return any(sign in data for sign in (b" messages from ", b" blob data]", b'"MESSAGE"'))
+
+
+def parse_loss(line: int, text: str) -> Loss:
+    """Reads a line that matches `LOSS`."""
+    if notice := re.search(SUPPRESSED, text):
+        return Loss(line, int(notice["count"]), DROPPED_EARLIER, notice[0])
+    return Loss(line, 1, WITHHELD, text.strip())
+
+
+def list_losses(source: str, losses: Sequence[Loss]) -> SetAsides:
+    """Returns the losses of a file as a trace records them, the earliest first."""
+    counts = Counter[str]()
+    for loss in losses:
+        counts[loss.reason] += loss.size
+    earliest = sorted(losses)[: SetAsides.KEPT]
+    return SetAsides.of((SetAside(f"{source}:{one.line}", one.reason, shorten(one.text)) for one in earliest), counts)
