@@ -16,6 +16,7 @@ import numpy as np
 from tracekit.base.statements import Assumed, facts_of
 from tracekit.base.words import count
 from tracekit.formats import rollovers
+from tracekit.formats.jepsen.line_times import keep_line_order, past_rollovers
 from tracekit.formats.rollovers import DAY, HOUR, YEAR, nearest_multiple
 from tracekit.trace.guesses import Alternative, Guess, in_every_reading
 from tracekit.trace.trace import Trace
@@ -35,9 +36,16 @@ def time_range(log: Trace) -> tuple[int, int] | None:
 
 
 def align(logs: Sequence[Trace]) -> list[Trace]:
+    """Returns the logs on one time axis."""
+    if len(logs) < 2:
+        return list(logs)
+    return keep_line_order(_on_nearest_days([past_rollovers(log) for log in logs]))
+
+
+def _on_nearest_days(logs: Sequence[Trace]) -> list[Trace]:
     """Returns the logs, each moved to the day or year that is nearest to the others."""
     logs = _with_largest_error(logs)
-    if len(logs) < 2 or not any(_fact(log, "period_ns") or _fact(log, "local_times") for log in logs):
+    if not any(_fact(log, "period_ns") or _fact(log, "local_times") for log in logs):
         return list(logs)
     hour = next((hour for log in logs if (hour := _fact(log, "repeated_hour"))), None)
     logs = [_in_winter_time(log, hour) if hour else log for log in logs]

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import numpy as np
+import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import inverse_permutation, order_by
@@ -19,10 +20,9 @@ from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats import rollovers
 from tracekit.formats.accounting import Ledger
+from tracekit.formats.jepsen import line_times
 from tracekit.formats.text import HEAD, Clues, head_of
-from tracekit.formats.times import nanoseconds
 from tracekit.formats.tracing.span_files import merge_traced
-from tracekit.formats.values import Values
 from tracekit.inputs.aligning import align, time_range
 from tracekit.inputs.drafting import Drafted, draft_by_kind, unknown_sources
 from tracekit.inputs.memory_files import MemoryPath, with_origin
@@ -150,8 +150,25 @@ def _mapped(unwrapped: Unwrapped, sources: Sequence[str], mapping: MappingFile, 
 
 def _together(unwrapped: Unwrapped, sources: Sequence[str], read: Read, with_times: bool) -> list[Trace]:
     log = unwrapped.log(sources, with_times=with_times)
-    traces = [without_repetitions(with_origin(trace, log)) for trace in read(log)]
+    add_times = partial(_with_line_times, unwrapped=unwrapped, sources=sources)
+    traces = [without_repetitions(with_origin(in_every_reading(add_times, trace), log)) for trace in read(log)]
     return [_with_losses(trace, unwrapped, sources) for trace in traces]
+
+
+def _with_line_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> Trace:
+    """Gives a Jepsen history the wrapper's times, which order it among other files."""
+    if not any(account.reader in line_times.READERS for account in trace.accounts):
+        return trace
+    return line_times.with_line_times(trace, _written_times(trace, unwrapped, sources))
+
+
+def _written_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> pa.Array:
+    """Returns the wrapper's time for each event of some sources' log. A line without one has that of the line above."""
+    line = trace.get("line")
+    if line is None:
+        return pa.nulls(len(trace))
+    written = pc.fill_null_backward(pc.fill_null_forward(unwrapped.lines.times.take(unwrapped.rows_of(sources))))
+    return written.take(np.clip(line.values - 1, 0, len(written) - 1))
 
 
 def _with_losses(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> Trace:
@@ -212,19 +229,19 @@ def _in_line_order(trace: Trace) -> Trace:
 
 def _with_added_times(trace: Trace, unwrapped: Unwrapped, source: str) -> Trace:
     """Gives events without times those of the wrapper, by which the sources' events can be compared."""
-    line, written = trace.get("line"), unwrapped.lines.times.take(unwrapped.rows_of([source]))
-    if time_range(trace) or line is None or written.null_count == len(written):
+    trace = _with_line_times(trace, unwrapped, [source])
+    if time_range(trace) or not len(trace):
         return trace
-    written = pc.fill_null_backward(pc.fill_null_forward(written))
-    values, has_year = Values.of_texts(written), written[0].as_py()[0].isdigit()
-    yearless = "%b %d %H:%M:%S" + (".%f" if "." in written[0].as_py() else "")
-    times = nanoseconds(values, "iso" if has_year else yearless).take(values.codes)
+    written = _written_times(trace, unwrapped, [source])
+    if written.null_count:
+        return trace
+    times, period = line_times.parse_times(written)
     if times.null_count:
         return trace
     numbers = numbers_of(times)
-    if not has_year:
+    if period == rollovers.YEAR:
         numbers = numbers + rollovers.unwrap_years(numbers, np.zeros(len(numbers), np.int32))
-    columns = {**trace.columns, "time_ns": Column(numbers[np.clip(line.values - 1, 0, len(numbers) - 1)])}
+    columns = {**trace.columns, "time_ns": Column(numbers)}
     note = Statement(Assumed.READER, "the time of each event is when its line was collected (assumed)")
     return replace(trace, columns=columns, inferred=(*trace.inferred, note))
 

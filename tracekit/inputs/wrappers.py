@@ -29,6 +29,10 @@ WRITER = r" (?P<host>\w[\w.-]*) (?P<program>[\w.@/()-]+)(?:\[(?P<pid>\d+)\])?:(?
 ZONE_NAME = r"(?:[A-Z]{3,4}|[+-]\d{2,4})"
 EXPORT = re.compile(rb"\s*(?:[A-Z0-9_]++=.*+\n)*?__REALTIME_TIMESTAMP=\d+\r?\n")
 """Matches the start of ``journalctl -o export``."""
+JEPSEN_OPERATION = (
+    r'^(?:#[\w.]+ ?)?\{.*(?::type\s+:|"type" ?: ?")(?:invoke|ok|fail|info)\b'
+    r"|^(?:\d+|:nemesis)\s+:(?:invoke|ok|fail|info)\s"
+)
 LEVEL = r"(?i)trace|debug|info|notice|warn|warning|error|fatal|critical"
 
 
@@ -112,6 +116,13 @@ def _is_added_time(matches: Sequence[re.Match[str]]) -> bool:
     return all(re.search(r"\.\d{9}", match["time"]) for match in matches) or _mostly(rf"{OWN_TIME}|^\{{", matches)
 
 
+def _are_times_of_operations(matches: Sequence[re.Match[str]]) -> bool:
+    """Small integers may be the numbers of the lines."""
+    if all(re.fullmatch(r"\d{1,9}", match["time"]) for match in matches):
+        return False
+    return _mostly(JEPSEN_OPERATION, matches) and _mostly(r'^[^{]|^\{\s*:|"process" ?:', matches)
+
+
 def _are_entries(matches: Sequence[re.Match[str]]) -> bool:
     return any('"__REALTIME_TIMESTAMP"' in match.string for match in matches)
 
@@ -155,6 +166,12 @@ WRAPPERS = (
     ),
     Wrapper(
         "the time added by --timestamps", r"^(?P<time>\d{4}-\d\d-\d\dT[\d:.]{8,18}(?:Z|[+-]\d\d:\d\d)) ", _is_added_time
+    ),
+    Wrapper(
+        "the time",
+        r"^\[? *(?P<time>(?:\d{4}[-/]\d\d[-/]\d\d[T ])?\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?"
+        rf"|{YEARLESS}|\d+(?:\.\d+)?)s?\]?:?\s+",
+        _are_times_of_operations,
     ),
     Wrapper("grep's file name", r"^(?:\./)?(?P<source>[\w./-]+?)\.(?:log|txt|out|jsonl?)(?:\.\d+)?(?:\.gz)?:(?:\d+:)?"),
 )

@@ -10,6 +10,7 @@ import re
 from pathlib import Path
 
 import numpy as np
+import pyarrow as pa
 
 from tracekit.base.arrays import Bool, isin, order_by
 from tracekit.base.nesting import TOO_DEEP, too_deep
@@ -21,6 +22,7 @@ from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.format import Format
 from tracekit.formats.jepsen.beginning import Start, find_ellipses, with_ellipses
 from tracekit.formats.jepsen.kafka import as_partitions
+from tracekit.formats.jepsen.line_times import with_logger_times
 from tracekit.formats.jepsen.operations import operation_columns
 from tracekit.formats.jepsen.order import real_time
 from tracekit.formats.jepsen.pasted import MAX_BYTES, Pasted, as_selection, find_pasted, has_operations
@@ -28,7 +30,7 @@ from tracekit.formats.jepsen.scan import REASONS, TYPE, Maps, scan, with_plain_s
 from tracekit.formats.jepsen.store import with_test
 from tracekit.formats.json_columns import JsonColumn
 from tracekit.formats.pieces import Text
-from tracekit.formats.text import Clues, coded, constant, first_line, head_of, read_bytes, wrong_format
+from tracekit.formats.text import Clues, all_lines, coded, constant, first_line, head_of, read_bytes, wrong_format
 from tracekit.kernels.edn import NO_MAP, TOO_MANY, UNCLOSED
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, texts_of
@@ -140,6 +142,8 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
     trace = spell_out_nil(assemble(columns, at=str(path), path=str(path), inferred=inferred))
     ellipses = find_ellipses(rejects, lines)
     trace = real_time(rejects.close(trace, CLUES, rows=lines))
+    if pasted and not pasted.are_cited:
+        trace = with_logger_times(trace, all_lines(read_bytes(path)).view(pa.large_string()))
     text = maps.whole_text
     del maps, rows, rejects  # What follows may need as much memory as an analysis.
     text.release()

@@ -16,6 +16,7 @@ from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.format import Format
 from tracekit.formats.jepsen.beginning import Start, find_ellipses, with_ellipses
 from tracekit.formats.jepsen.kafka import as_partitions
+from tracekit.formats.jepsen.line_times import with_logger_times
 from tracekit.formats.jepsen.operations import operation_columns
 from tracekit.formats.jepsen.scan import canonical_edn, with_plain_spaces
 from tracekit.formats.jepsen.store import with_test
@@ -29,6 +30,7 @@ from tracekit.formats.text import (
     first_line,
     offsets_of,
     read_bytes,
+    slices,
     with_line_feeds,
     wrong_format,
 )
@@ -146,7 +148,7 @@ def _history(path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds:
         final = (spans[kept, 0, 0] > recovery) & ~_begins_with_colon(data, spans[kept, LINE.groupindex["process"]])
         columns["final?"] = coded(["true"], np.where(final, 0, -1))
     trace = assemble(columns, at=str(path), path=str(path), inferred=(*inferred, index_from_line_order()))
-    trace = spell_out_nil(trace)
+    trace = with_logger_times(spell_out_nil(trace), slices(data, np.append(0, feeds + 1)))
     ellipses = find_ellipses(rejects, lines)
     return with_ellipses(as_partitions(rejects.close(trace, CLUES), ellipses), ellipses)
 
