@@ -7,6 +7,7 @@ import re
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import cache
+from itertools import product
 from typing import Any
 
 import numpy as np
@@ -17,6 +18,7 @@ from tracekit.base.words import listed
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.explain.shrinking.aliases import Aliases, Strings, parsed
+from tracekit.explain.shrinking.readings import VERSION, Replacements, replace_readings
 from tracekit.explain.shrinking.target import Target
 from tracekit.history.canonical import json_text
 from tracekit.history.models import MODELS, parse_model
@@ -43,10 +45,8 @@ KEYS = frozenset({"key", "watch.key", "dht.key", "lock.name", "partition.name", 
 VALUES = frozenset({"value", "watch.value", "watch.previous_value"})
 WORD_LISTS = frozenset({"fault.groups", "raft.entry_configurations", "span.links"})
 AMOUNTS = frozenset({"snapshot.value", "snapshot.total", "snapshot.balance"})
-TIMES = ("time_ns", "true_time_ns", "hlc.physical_ns", "lock.expires_ns")
 IDS = frozenset({"zab.session"})
 DROPPED = frozenset({"source", "line"})
-DAY_NS = 86_400 * 10**9
 BROKEN = "The original run broke an assumption of its protocol."
 RANGE_ENDS = ("from", "to", "min", "max")
 
@@ -58,8 +58,8 @@ def anonymized(target: Target, trace: Trace) -> tuple[Target, Trace, tuple[str, 
     ------
     TracekitError: TK351 if its analysis would not give the same anomaly with the same witness.
     """
-    for strings in _ways(trace):
-        rewriter = _Rewriter(trace, target, strings)
+    for keep_distances, strings in product((False, True), _ways(trace)):
+        rewriter = _Rewriter(trace, target, strings, replace_readings(trace, keep_distances=keep_distances))
         rewriter.rewrite()
         rewriter.aliases.settle()
         renamed, anonymous = rewriter.rewrite()
@@ -81,13 +81,6 @@ def _ways(trace: Trace) -> tuple[Strings, ...]:
     if appends or "watch.prefix" in trace:
         return (Strings.PREFIXES,)
     return (Strings.ORDER,) if "scan" in _steps(trace) else (Strings.ORDER_BY_SORT, Strings.ORDER)
-
-
-def _origins(trace: Trace) -> dict[str, int]:
-    """For each column of times, the one that becomes 0. Columns that start on the same day share it."""
-    columns = {name: one for name in TIMES if (one := trace.get(name)) is not None and one.texts is None}
-    first = {name: int(one.values[one.present].min()) for name, one in columns.items() if one.present.any()}
-    return {name: min(other for other in first.values() if abs(other - own) < DAY_NS) for name, own in first.items()}
 
 
 def _strings(column: Column | None) -> list[str]:
@@ -125,7 +118,7 @@ def _known_events() -> frozenset[str]:
 class _Rewriter:
     """Applies `Aliases` to everything in an excerpt."""
 
-    def __init__(self, trace: Trace, target: Target, strings: Strings) -> None:
+    def __init__(self, trace: Trace, target: Target, strings: Strings, readings: Replacements) -> None:
         self.trace, self.target, self.fields = trace, target, {**FIELD, **domain_fields()}
         servers = [target.violation.cause.server] if target.violation.cause else []
         others = [*_strings(trace.get("replica.server")), *_strings(trace.get("peer")), *servers]
@@ -140,7 +133,7 @@ class _Rewriter:
         # An increment without an argument adds 1, and Redis's calls return counts, so neither can be scaled.
         counting = [value for f, value in _listed_steps(trace) if str(f).lower().lstrip(":")[:3] in ("inc", "dec")]
         self.counts = self.sums and (model == "redis" or any(value in (None, "null") for value in counting))
-        self.origins = _origins(trace)
+        self.readings = readings
 
     def rewrite(self) -> tuple[Target, Trace]:
         trace, mark = self.trace, self.target.mark
@@ -192,7 +185,8 @@ class _Rewriter:
         if isinstance(column.items, Column):
             return ListColumn(column.offsets, self._cells(name, column.items), column.valid)
         members = {part: self._cells(part, one) for part, one in column.items.items() if part in ("f", "key", "value")}
-        members |= {part: one for part, one in column.items.items() if part == "version" and one.texts is None}
+        if (versions := column.items.get(VERSION)) is not None and versions.texts is None:
+            members[VERSION] = self._cells(VERSION, versions)
         return ListColumn(column.offsets, members, column.valid)
 
     def _cells(self, name: str, column: Column) -> Column:
@@ -209,14 +203,14 @@ class _Rewriter:
         field = self.fields.get(name)
         if name in self.compared:
             return lambda number: number
-        if name in self.origins:
-            return lambda time: time - self.origins[name]
+        if name in self.readings:
+            return self.readings[name].__getitem__
         if name in VALUES:
             return self._value
         if name in AMOUNTS:
             return self.aliases.amount
         if name in IDS or (field is not None and field.type in (Type.TEXT_OR_INT, Type.TEXT, Type.TEXTS)):
-            return self.aliases.number if name != "snapshot.id" else lambda number: number
+            return self.aliases.number
         return lambda number: number
 
     def _string(self, name: str, text: str) -> str:
