@@ -16,7 +16,7 @@ BLOB = r"\[[\d.]+[BKMG] blob data\]"
 """Matches what journalctl prints for a message with control characters, unless it is given ``--all``."""
 LOSS = (
     rf'(?:^|journal[\w.@-]*(?:\[\d+\])?: |"MESSAGE" ?: ?"){SUPPRESSED}(?:"|\s*$)'
-    rf'|\]: {BLOB}\s*$|"MESSAGE" ?: ?null'
+    rf'|\]: {BLOB}\s*$|"__REALTIME_.*"MESSAGE" ?: ?null|"MESSAGE" ?: ?null.*"__REALTIME_'
 )
 """Finds a loss in a line that still has its wrapper or never had one, in Python and in RE2."""
 

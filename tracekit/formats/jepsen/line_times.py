@@ -18,10 +18,7 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 READERS = ("jepsen-edn", "jepsen-log")
-LOGGER = (
-    r"^(?:\[?[A-Z]{4,5}\]? +)?\[?"
-    r"(?P<time>(?:\d{4}[-/]\d\d[-/]\d\d[T ])?\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?|\d+\.\d+|1\d{9,18})"
-)
+LOGGER = r"^[A-Z\[\] ]*(?P<time>\d+(?:[-/][\d/-]+[T ]\d+)?[:.][\d:.,+-]*[\dZ])"
 """Matches the time at the start of a logger's line, which may follow the level."""
 EPOCH_UNITS = {13: "ms", 16: "us", 19: "ns"}
 """The unit of a time since 1970, by its digits. Any other number is in seconds."""
