@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from tracekit.analysis.result import RunResult
+from tracekit.base.ci_commands import defuse
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -42,7 +43,7 @@ class Result(RunResult):
     def __str__(self) -> str:
         from tracekit.report.terminal import render
 
-        return render(self)
+        return defuse(render(self))
 
     def __repr__(self) -> str:
         from tracekit.report.terminal import outline
@@ -61,5 +62,5 @@ class CheckFailed(AssertionError):
     __module__ = "tracekit"
 
     def __init__(self, explanation: str, result: Result | None = None) -> None:
-        super().__init__(explanation)
+        super().__init__(defuse(explanation))  # A test runner prints it.
         self.result = result

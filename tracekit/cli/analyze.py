@@ -18,6 +18,7 @@ from tracekit.base.words import clean, count
 from tracekit.cli.completion import checks, consistency, formats, models, offer
 from tracekit.cli.encoding import write_for_programs
 from tracekit.cli.grouped import Brief, GroupedCommand
+from tracekit.cli.output import emit
 from tracekit.cli.text import (
     Bytes,
     Seconds,
@@ -499,16 +500,12 @@ def _validate_outputs(
 
 def _log(text: str, shown: str) -> None:
     """Prints text for people. If standard output carries a CI host's format, the text goes to standard error."""
-    from tracekit.report.ci.log import defuse
-
     if shown not in ("json", "jsonl"):
-        click.echo(defuse(text), err=shown not in LOGS)
+        emit(text, err=shown not in LOGS)
 
 
 def _warn(text: str) -> None:
-    from tracekit.report.ci.log import defuse
-
-    click.echo(defuse(clean(text, lines=True)), err=True)
+    emit(clean(text, lines=True), err=True)
 
 
 def _print(outcome: Outcome, shown: str) -> None:
@@ -518,7 +515,7 @@ def _print(outcome: Outcome, shown: str) -> None:
     from tracekit.report.ci.outputs import RENDERERS
 
     if text := RENDERERS[shown](outcome):
-        click.echo(text)
+        emit(text, format=shown)
     if shown == "github" and (summary := os.environ.get("GITHUB_STEP_SUMMARY")):
         try:
             append_summary(outcome, Path(summary))

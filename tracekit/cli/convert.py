@@ -10,6 +10,7 @@ import click
 from tracekit.base import shell
 from tracekit.cli.completion import exports, formats, offer
 from tracekit.cli.encoding import write_for_programs
+from tracekit.cli.output import emit
 from tracekit.cli.text import read_one, status
 from tracekit.errors import TracekitError, nearest
 
@@ -114,7 +115,7 @@ def command(
 
         trace, questions = with_open_questions(trace)
         for question in questions:
-            click.echo(clean(f"open question: {question}"), err=True)
+            emit(clean(f"open question: {question}"), err=True)
     events = f"{count(len(trace), 'event')} from {count(len(trace.processes), 'process')}"
     with status(f"writing {output}"):
         if export.window is not None and (where or around):
@@ -123,10 +124,10 @@ def command(
         else:
             left_out = export.write(trace, Path(output))
     aside = f", {trace.set_aside}" if trace.set_aside.count else ""
-    click.echo(clean(f"{output}   {events}{aside}"))
+    emit(clean(f"{output}   {events}{aside}"))
     for what in left_out:
-        click.echo(clean(f"left out: {what}"))
-    click.echo(f"next: {export.next_step.format(shell.quoted(shell.as_argument(output)))}")
+        emit(clean(f"left out: {what}"))
+    emit(f"next: {export.next_step.format(shell.quoted(shell.as_argument(output)))}")
 
 
 def _print_draft(sources: tuple[str, ...]) -> None:
@@ -140,13 +141,11 @@ def _print_draft(sources: tuple[str, ...]) -> None:
     for error in files.errors.values():
         raise error
     write_for_programs()
-    click.echo(draft_for(files.paths).text, nl=False)
-    click.echo("note: this mapping is a guess. Review it before you rely on a verdict.", err=True)
+    emit(draft_for(files.paths).text, format="toml", end="")
+    emit("note: this mapping is a guess. Review it before you rely on a verdict.", err=True)
     name, first = next(iter(files.paths.items()))
     if first.is_file() and (known := own_reader(first, head_of(first))):
-        click.echo(
-            clean(f"note: {name} needs no mapping. Without --from, tracekit reads it as {known.name}."), err=True
-        )
+        emit(clean(f"note: {name} needs no mapping. Without --from, tracekit reads it as {known.name}."), err=True)
 
 
 def _window(trace: Trace, where: str, around: str | None) -> Rows:

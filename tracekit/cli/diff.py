@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from tracekit.cli.completion import offer
+from tracekit.cli.output import emit
 from tracekit.cli.text import read_one, status, width, writable
 
 if TYPE_CHECKING:
@@ -45,14 +46,14 @@ def command(one: str, other: str, report: str | None) -> int:
         writable(report, "--report")
     names = (one, other) if Path(one).name == Path(other).name else (Path(one).name, Path(other).name)
     divergence = Divergence((Execution(read_one([one], (), report)), Execution(read_one([other], (), report))), names)
-    click.echo(_text(divergence))
+    emit(_text(divergence))
     if report:
         from tracekit.analysis.whole import analyze
         from tracekit.report.html.page import write_difference
 
         with status("writing the report"):
             write_difference(divergence, [analyze(run) for run in divergence.runs], report)
-    click.echo(f"\nHTML report: {report or '--report diff.html'}")
+    emit(f"\nHTML report: {report or '--report diff.html'}")
     return 0
 
 

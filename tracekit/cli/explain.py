@@ -14,6 +14,7 @@ from tracekit.base.pages import page_file, pages
 from tracekit.base.pages.manual import contents, find_pages, linked_pages, manual, read_page
 from tracekit.cli import completion
 from tracekit.cli.list_ import NATIVE
+from tracekit.cli.output import emit
 from tracekit.cli.text import style, width
 from tracekit.errors import TracekitError, nearest
 
@@ -46,16 +47,16 @@ def command(name: str | None) -> None:
     Without NAME, list the topics. Pages are formatted on a terminal, and printed as Markdown to a pipe or a file.
     """
     if name is None:
-        click.echo(_topics())
+        emit(_topics())
         return
     group = name.partition(".")[0]  # a user's own check, such as monitor.one_leader, has no page of its own
     namesakes = find_pages(group if group in ("mapping", "monitor", "errors") else name)
     if entry := _entry(name):
         text, _, next_step = entry.rpartition("\n")
         hints = (f"see also: {shell.command('explain', page)}" for page in namesakes)
-        click.echo("\n".join([text, *hints, next_step]) if namesakes else entry)
+        emit("\n".join([text, *hints, next_step]) if namesakes else entry)
     elif namesakes:
-        click.echo(_with_links(read_page(namesakes[0]), manual()[namesakes[0]]))
+        emit(_with_links(read_page(namesakes[0]), manual()[namesakes[0]]))
     else:
         raise TracekitError(
             "TK303",

@@ -14,8 +14,6 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-import click
-
 from tracekit.analysis.analyst import HORIZON, Resources
 from tracekit.analysis.follow.checker import Checker, Progress
 from tracekit.analysis.follow.follower import Follower, Status
@@ -27,13 +25,13 @@ from tracekit.analysis.follow.state_task import Task, default_path, describe_tas
 from tracekit.analysis.parts.estimate import TEXT_FACTOR
 from tracekit.analysis.result import RunResult
 from tracekit.base.words import clean, count, listed
+from tracekit.cli.output import emit
 from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
 from tracekit.errors import TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.containers import is_pipe
 from tracekit.inputs.rotation import has_live_file, named_alike
 from tracekit.report.ci.baseline import Baseline
-from tracekit.report.ci.log import defuse
 from tracekit.report.ci.outcome import CheckedRun
 from tracekit.report.terminal import render_violation
 from tracekit.results import CheckResult, Violation, violation_json
@@ -106,15 +104,15 @@ class Terminal:
         is_known = self.is_known(violation)
         if self.shown == "jsonl":
             finding = {"schema": FINDING, "id": id, "check": violation.check, "accepted": is_known}
-            click.echo(json.dumps(finding | {"violation": violation_json(violation)}))
+            emit(json.dumps(finding | {"violation": violation_json(violation)}), format="jsonl")
         elif not is_known:
             text = render_violation(violation, style, width())
-            click.echo(defuse(f"{text}\n"), err=self.shown not in ("text", "github"))
+            emit(f"{text}\n", err=self.shown not in ("text", "github"))
 
     def note(self, text: str) -> None:
         """Prints a remark."""
         self.clear()
-        click.echo(defuse(clean(f"note: {text}")), err=True)
+        emit(clean(f"note: {text}"), err=True)
 
     def status(self, status: Status) -> None:
         """Rewrites the last line of a terminal. A log gets a line now and then, and when another log falls silent."""
@@ -123,21 +121,21 @@ class Terminal:
         self._told |= set(status.missing)
         line, last, now = clean(describe_status(status)), self._last, time.monotonic()
         if sys.stderr.isatty():
-            click.echo(f"\r{line[: width() - 1]}\x1b[K", err=True, nl=False, color=True)
+            emit(f"\r{line[: width() - 1]}\x1b[K", err=True, end="")
             self._has_line = True
             return
         waiting = status.silent.keys() & status.holding_back.keys()
         is_urgent = last is not None and bool(waiting - (last.silent.keys() & last.holding_back.keys()))
         has_changed = (last is None or _gist(last) != _gist(status)) and bool(status.events or not status.is_behind)
         if is_urgent or (has_changed and now >= self._due):
-            click.echo(defuse(line), err=True)
+            emit(line, err=True)
             self._last, self._due = status, now + self._pause_s
             self._pause_s = min(2 * self._pause_s, PROGRESS_LINE_S)
 
     def clear(self) -> None:
         """Removes the status line from a terminal."""
         if self._has_line:
-            click.echo("\r\x1b[K", err=True, nl=False, color=True)
+            emit("\r\x1b[K", err=True, end="")
             self._has_line = False
 
 

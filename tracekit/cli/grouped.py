@@ -8,6 +8,8 @@ from typing import Any, NamedTuple
 import click
 from click.shell_completion import CompletionItem
 
+from tracekit.cli.output import emit
+
 NAME_WIDTH = 21
 """The width of the column of options under every heading. A longer option gets a line of its own."""
 HELP_HEADING = "Help"
@@ -99,7 +101,7 @@ class GroupedCommand(click.Command):
 
     def _show_brief(self, ctx: click.Context, option: click.Parameter, is_given: bool) -> None:
         if is_given and not ctx.resilient_parsing:
-            click.echo(self.brief_help(ctx), color=ctx.color)
+            emit(self.brief_help(ctx))
             ctx.exit()
 
     def _options_by_name(self) -> dict[str, click.Option]:

@@ -7,6 +7,7 @@ from typing import Any
 import click
 
 from tracekit.cli.encoding import write_for_programs
+from tracekit.cli.output import emit
 from tracekit.cli.text import style
 
 NATIVE = {"name": "parquet", "summary": "tracekit's own trace format (tracekit explain trace-format)", "example": ""}
@@ -39,14 +40,14 @@ def command(what: str, output: str) -> None:
     entries = _LISTS[what]()
     if output == "json":
         write_for_programs()
-        click.echo(as_json(entries))
+        emit(as_json(entries), format="json")
         return
     for title, group in _groups(what, entries).items():
         if title:
-            click.echo(style(title, "name"))
+            emit(style(title, "name"))
         _print_entries(group, "  " if title else "")
-        click.echo()
-    click.echo(_NEXT[what])
+        emit()
+    emit(_NEXT[what])
 
 
 def _groups(what: str, entries: list[dict[str, Any]]) -> dict[str, list[dict[str, Any]]]:
@@ -61,12 +62,12 @@ def _print_entries(entries: list[dict[str, Any]], indent: str) -> None:
     width = max((len(entry["name"]) for entry in entries), default=0) + 2
     for entry in entries:
         verdict = style(f"{entry['verdict']:<10}", entry["verdict"]) if "verdict" in entry else ""
-        click.echo(f"{indent}{entry['name']:<{width}}{verdict}{entry['summary']}")
+        emit(f"{indent}{entry['name']:<{width}}{verdict}{entry['summary']}")
         if entry.get("values"):
             options = "".join(f"; :{name}={values}" for name, values in entry["options"].items())
-            click.echo(f"{'':<{width}}values: {entry['values']}{options}")
+            emit(f"{'':<{width}}values: {entry['values']}{options}")
         for mutant in entry.get("mutants", []):
-            click.echo(f"  --mutant {mutant['name']:<{width + 12}}{mutant['breaks']}")
+            emit(f"  --mutant {mutant['name']:<{width + 12}}{mutant['breaks']}")
 
 
 def _checks() -> list[dict[str, Any]]:

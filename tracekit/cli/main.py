@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import importlib
+import io
 import os
 import pkgutil
 import sys
@@ -16,12 +17,13 @@ import click
 
 import tracekit.cli
 from tracekit.cli.encoding import escape_unencodable
+from tracekit.cli.output import emit
 from tracekit.errors import TracekitError, nearest
 from tracekit.trace.memory import is_lack_of_memory, save_address_space, too_large
 from tracekit.version import TOOL
 
 EXIT_USAGE, EXIT_INTERNAL, EXIT_BROKEN_PIPE = 2, 101, 141
-HELPERS = {"completion", "encoding", "follow", "grouped", "main", "one_run", "text"}
+HELPERS = {"completion", "encoding", "follow", "grouped", "main", "one_run", "output", "text"}
 
 
 class Commands(click.Group):
@@ -118,8 +120,9 @@ def main(arguments: Sequence[str] | None = None) -> None:
     except TracekitError as error:
         _fail(str(error), EXIT_USAGE)
     except click.ClickException as error:
-        error.show()
-        sys.exit(EXIT_USAGE)
+        message = io.StringIO()
+        error.show(message)
+        _fail(message.getvalue().removesuffix("\n"), EXIT_USAGE)
     except (click.exceptions.Abort, KeyboardInterrupt):
         _fail("interrupted before a verdict was reached", 130)
     except Exception as error:
@@ -145,7 +148,7 @@ def _fail(text: str, code: int) -> None:
     from tracekit.base.words import clean
 
     with suppress(OSError):  # or the exit code would be 1, which says that a check is violated
-        click.echo(clean(text, lines=True), err=True)
+        emit(clean(text, lines=True), err=True)
     sys.exit(code)
 
 

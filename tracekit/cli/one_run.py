@@ -11,6 +11,7 @@ from click.core import ParameterSource
 
 from tracekit.base.words import clean
 from tracekit.cli import analyze
+from tracekit.cli.output import emit
 from tracekit.cli.text import avoid_pandas_import, read_with_progress
 
 if TYPE_CHECKING:
@@ -69,7 +70,7 @@ def read_with_settings(
         return read_runs(files, replace(config, given={**config.given, **join}), read, **more)
 
     def note(line: str) -> None:
-        click.echo(clean(line), err=True)
+        emit(clean(line), err=True)
 
     avoid_pandas_import()
     trace = read_run(sources, config.settings(), note, read_with_progress, output, gather)

@@ -15,6 +15,7 @@ from tracekit.cli.analyze import GROUPS
 from tracekit.cli.completion import offer
 from tracekit.cli.grouped import Brief, GroupedCommand
 from tracekit.cli.one_run import given_options, read_with_settings, run_options
+from tracekit.cli.output import emit
 from tracekit.cli.text import read_one, status, style, width
 from tracekit.errors import TracekitError, nearest
 
@@ -132,14 +133,14 @@ def command(
         _serve(execution, around)
         return 0
     if where is not None:
-        click.echo(_matching_events(execution, where))
+        emit(_matching_events(execution, where))
         return 0
     if expression is not None:
         with status("looking for a state") as _:
             found = possibly(execution, expression, skew_ns=round(skew * 1e9) or None, budget_s=budget)
-        click.echo(_state(execution, expression, found))
+        emit(_state(execution, expression, found))
         return 3 if found.answer is None else 0
-    click.echo(_overview(execution, traces, settings["from_"]) if around is None else _around(execution, around))
+    emit(_overview(execution, traces, settings["from_"]) if around is None else _around(execution, around))
     return 0
 
 
@@ -157,7 +158,7 @@ def _explain(sources: Sequence[str], event: str, options: dict[str, Any]) -> int
         result = check_whole(execution, settings, lambda name, done, total: say(f"{name}   ({done + 1} of {total})"))
         say("looking for an order")
         explanation = explain(execution, result, [row], thorough=True)[row]
-    click.echo(explanation_text(explanation, width(), style))
+    emit(explanation_text(explanation, width(), style))
     return 0 if explanation.check else 3
 
 
@@ -294,7 +295,7 @@ def _serve(execution: Execution, around: str | None) -> None:
         say("drawing")
         server = ReportServer(Report(result, execution))
     with server, suppress(KeyboardInterrupt):
-        click.echo(f"{server.url}{view}\nOpen this address if no browser starts. Ctrl-C stops the server.")
+        emit(f"{server.url}{view}\nOpen this address if no browser starts. Ctrl-C stops the server.")
         # may block until the browser closes
         Thread(target=webbrowser.open, args=(server.url + view,), daemon=True).start()
         server.serve_forever()

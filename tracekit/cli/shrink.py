@@ -13,6 +13,7 @@ from tracekit.cli.analyze import GROUPS
 from tracekit.cli.completion import offer
 from tracekit.cli.grouped import Brief, GroupedCommand
 from tracekit.cli.one_run import read_with_settings, run_options
+from tracekit.cli.output import emit
 from tracekit.cli.text import PROGRESS_DELAY_S, stages, width, writable
 
 if TYPE_CHECKING:
@@ -80,7 +81,7 @@ def command(traces: tuple[str, ...], output: str, anonymize: bool, **options: An
     with stages(PROGRESS_DELAY_S) as advance:
         excerpt = excerpt_of(Execution(trace, settings.options), settings, anonymize, advance)
     excerpt.write(output)
-    click.echo(_summary(excerpt, output))
+    emit(_summary(excerpt, output))
 
 
 def _summary(excerpt: Excerpt, output: str) -> str:

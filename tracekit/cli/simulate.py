@@ -8,6 +8,7 @@ import click
 
 from tracekit.base import shell
 from tracekit.cli.completion import offer
+from tracekit.cli.output import emit
 from tracekit.cli.text import progress, status, writable
 from tracekit.errors import TracekitError, nearest
 
@@ -207,8 +208,8 @@ def _run_once(protocol: Protocol, simulation: Simulation, output: str) -> int:
     with progress(f"simulating {protocol.name}") as advance:
         trace = protocol.simulate(simulation, advance)
     write_parquet(trace, output)
-    click.echo(f"{output}   {len(trace):,} events from {len(trace.processes)} processes")
-    click.echo(f"next: {shell.command('analyze', shell.as_argument(output))}")
+    emit(f"{output}   {len(trace):,} events from {len(trace.processes)} processes")
+    emit(f"next: {shell.command('analyze', shell.as_argument(output))}")
     return 0
 
 
@@ -230,12 +231,12 @@ def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: st
             say(f"{protocol.name}: {done} of {runs} runs hold, {events:,} events")
     assert result is not None, "there is one run or more"
     write_parquet(trace, output)
-    click.echo(f"{protocol.name}: {done} of {runs} runs, {events:,} events; {_outcome(result)}")
+    emit(f"{protocol.name}: {done} of {runs} runs, {events:,} events; {_outcome(result)}")
     if not result.exit_code and simulation.mutant:
-        click.echo(f"{simulation.mutant} had no visible effect: try more --runs or --operations, or other --faults")
+        emit(f"{simulation.mutant} had no visible effect: try more --runs or --operations, or other --faults")
     if result.exit_code:
-        click.echo(f"again: {(result.again or '').removesuffix('run.parquet')}{shell.quoted(output)}")
-    click.echo(f"next: {shell.command('analyze', shell.as_argument(output))}")
+        emit(f"again: {(result.again or '').removesuffix('run.parquet')}{shell.quoted(output)}")
+    emit(f"next: {shell.command('analyze', shell.as_argument(output))}")
     return result.exit_code
 
 

@@ -13,6 +13,7 @@ import click
 from tracekit.base.words import clean, clean_json, count
 from tracekit.cli.completion import checks, consistency, formats, models, offer
 from tracekit.cli.encoding import write_for_programs
+from tracekit.cli.output import emit
 from tracekit.cli.text import read_one
 from tracekit.errors import TracekitError
 
@@ -96,11 +97,12 @@ def command(traces: tuple[str, ...], query: str, output: str, **settings: Any) -
 
     if output != "table":
         write_for_programs()
+    is_terminal = sys.stdout.isatty()
+    format = "text" if output == "table" or (output == "csv" and is_terminal) else output
     try:
         with query_source(read_one(traces, settings.pop("format")), query, cast(Settings, settings)) as answer:
             for text in {"table": _table, "csv": _csv, "json": _json}[output](answer):
-                sys.stdout.write(clean(text, lines=True) if sys.stdout.isatty() else text)
-            sys.stdout.flush()
+                emit(clean(text, lines=True) if is_terminal else text, format=format, end="")
     except TracekitError as error:
         error.at = next((option for option, keyword in KEYWORDS.items() if keyword == error.at), error.at)
         raise
@@ -136,7 +138,9 @@ def _csv_lines(columns: Sequence[pa.Array]) -> str:
     from tracekit.base.spreadsheet import escape
 
     # A spreadsheet may split at semicolons and tabs too. An empty line would not count as a row.
-    needs_quotes, cells = r'[",;\t\r\n]' if len(columns) > 1 else r'[",;\t\r\n]|^$', []
+    # A line that starts with two colons would be a command to GitHub.
+    needs_quotes = r'[",;\t\r\n]|^[\s\pZ]*::[a-zA-Z]' + ("" if len(columns) > 1 else "|^$")
+    cells = []
     for column in columns:
         texts = escape(column.cast("string").fill_null(""))
         quoted = pc.binary_join_element_wise('"', pc.replace_substring(texts, '"', '""'), '"', "")

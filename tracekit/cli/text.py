@@ -17,9 +17,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from tracekit.base.ci_commands import defuse
 from tracekit.base.signals import handling
 from tracekit.base.threads import THREAD_BYTES, require_memory
 from tracekit.base.words import clean, parse_duration, parse_size
+from tracekit.cli.output import emit
 from tracekit.errors import TracekitError
 
 if TYPE_CHECKING:
@@ -108,6 +110,11 @@ def stages(delay_s: float = STAGES_DELAY_S) -> Iterator[Callable[[str, int, int]
         display.advance("", 0, 0)
 
 
+def _as_markup(text: str) -> str:
+    """Escapes the label of an animation. rich draws those itself, and only on a terminal."""
+    return defuse(clean(text)).replace("[", r"\[")
+
+
 class _Bar:
     """Appears once work has gone on for a while. Importing and drawing it takes longer than checking a small run."""
 
@@ -147,7 +154,7 @@ class _Bar:
         from rich.progress import Progress, SpinnerColumn
 
         what, done, total = self.stage
-        description = clean(what).replace("[", r"\[")
+        description = _as_markup(what)
         if not restart:
             self.bar.update(self.bar.task_ids[0], description=description, completed=done, total=total or None)
             return
@@ -186,7 +193,7 @@ class _Lines:
         elif done < total and now - self.printed >= PROGRESS_LINE_S:
             self.printed = now
             left = (now - self.started) * (total - done) / (done - self.first_done)
-            click.echo(clean(f"{what}: {done / total:.0%}, about {left:,.0f} s left"), err=True)
+            emit(clean(f"{what}: {done / total:.0%}, about {left:,.0f} s left"), err=True)
 
 
 @contextmanager
@@ -248,8 +255,8 @@ def status(what: str) -> Iterator[Callable[[str], None]]:
         return
     from rich.console import Console
 
-    with Console(stderr=True).status(what) as shown:
-        yield lambda text: shown.update(text)
+    with Console(stderr=True).status(_as_markup(what)) as shown:
+        yield lambda text: shown.update(_as_markup(text))
 
 
 def writable(path: str, option: str) -> None:
@@ -314,7 +321,7 @@ def read_one(
     from tracekit.trace.accounts import DRAFTED
 
     def note(line: str) -> None:
-        click.echo(clean(line), err=True)
+        emit(clean(line), err=True)
 
     avoid_pandas_import()
     settings = Settings(from_=tuple(format_names))

@@ -13,6 +13,7 @@ import click
 
 from tracekit.base.words import clean, count
 from tracekit.cli import analyze
+from tracekit.cli.output import emit
 from tracekit.cli.text import status
 
 if TYPE_CHECKING:
@@ -28,7 +29,7 @@ def narrator() -> Callable[[str], None]:
 
     def say(text: str) -> None:
         with suppress(OSError):  # the recording must survive a closed terminal
-            sys.stderr.write(f"{time.monotonic() - started:6.1f} s  {clean(text)}\n")
+            emit(f"{time.monotonic() - started:6.1f} s  {clean(text)}", err=True)
 
     return say
 

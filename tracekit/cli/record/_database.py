@@ -7,6 +7,7 @@ from typing import Any
 
 import click
 
+from tracekit.cli.output import emit
 from tracekit.cli.record._workload import common_options, option, record_and_save, refuse
 from tracekit.record.clients import require
 from tracekit.record.databases.levels import LEVELS, claims, identify, known_to_lose_updates
@@ -66,11 +67,9 @@ def _run(
     system = identify(dialect, variables)
     run = Run(system=system, n=None if url else 1, claims=claims(system, isolation, load.workload.model, variables))
     if server := known_to_lose_updates(system, isolation, variables):
-        click.echo(f"{server} is known to lose updates at repeatable read, so expect a violation.")
+        emit(f"{server} is known to lose updates at repeatable read, so expect a violation.")
     if not run.claims:
-        click.echo(
-            f"{isolation} guarantees nothing about the total. To check it anyway, analyze with --expect linearizable"
-        )
+        emit(f"{isolation} guarantees nothing about the total. To check it anyway, analyze with --expect linearizable")
     return record_and_save(
         partial(record, dialect, url, isolation, load, faults), run, load, output, bool(then), follow
     )

@@ -13,6 +13,7 @@ import click
 
 from tracekit.base import shell
 from tracekit.base.words import clean
+from tracekit.cli.output import emit
 from tracekit.cli.record._console import narrator, run_analyze, show_rates, tally
 from tracekit.cli.text import Seconds, avoid_pandas_import, writable
 from tracekit.errors import TracekitError
@@ -162,7 +163,7 @@ def record_and_save(
             found=next(iter(history.errors), "no call returned"),
             help="check the endpoints and the client, or allow more time with --timeout and --duration",
         )
-    click.echo("" if analyze else f"next: {shell.command('analyze', shell.as_argument(output))}")
+    emit("" if analyze else f"next: {shell.command('analyze', shell.as_argument(output))}")
     return run_analyze([output]) if analyze else 0
 
 
@@ -187,6 +188,6 @@ def _save(history: History, output: str) -> None:
     if not history.outcomes:
         return
     write_parquet(history.trace(), output)
-    click.echo(f"{output}   {tally(history)}")
+    emit(f"{output}   {tally(history)}")
     for error, times in history.errors.copy().most_common(5):
-        click.echo(f"  {times:>6,} x {clean(error)}")
+        emit(f"  {times:>6,} x {clean(error)}")

@@ -8,6 +8,7 @@ from pathlib import Path
 import click
 
 from tracekit.base import shell
+from tracekit.cli.output import emit
 from tracekit.cli.record._console import narrator, run_analyze
 from tracekit.cli.text import avoid_pandas_import, style, writable
 from tracekit.record import demos
@@ -48,8 +49,8 @@ def command(name: str, output: str | None) -> int:
     surprises = []
     for analysis in analyses:
         arguments = [*map(str, analysis.arguments), "--report", str(folder / f"{analysis.name}.html")]
-        click.echo("\n" + style(f"$ {shell.command('analyze', *arguments)}", "name"))
+        emit("\n" + style(f"$ {shell.command('analyze', *arguments)}", "name"))
         if run_analyze(arguments) != int(analysis.violated):
             surprises.append(f"Unexpected: {analysis.name} should {'be violated' if analysis.violated else 'hold'}.")
-    click.echo("\n" + ("\n".join(surprises) or "Every verdict is as expected."))
+    emit("\n" + ("\n".join(surprises) or "Every verdict is as expected."))
     return int(bool(surprises))

@@ -12,6 +12,7 @@ import click
 
 from tracekit.base import shell
 from tracekit.base.words import count
+from tracekit.cli.output import emit
 from tracekit.cli.text import Seconds, read_one, status, writable
 from tracekit.errors import TracekitError
 from tracekit.record.signals import interruptible
@@ -68,10 +69,10 @@ def command(port: int, duration: float | None, output: str, then: str | None) ->
     if received != Path(output):
         write_parquet(read_one([str(received)], ["otlp-protobuf"]), output)
         received.unlink()
-    click.echo(f"{output}   {_progress(receiver)}")
+    emit(f"{output}   {_progress(receiver)}")
     if then:
         return int(analyze.main(["--", output], standalone_mode=False))
-    click.echo(f"next: {shell.command('analyze', shell.as_argument(output))}")
+    emit(f"next: {shell.command('analyze', shell.as_argument(output))}")
     return 0
 
 
@@ -79,7 +80,7 @@ def _listen(receiver: Receiver, seconds: float) -> None:
     """Listens until the time is up, the recording is full, or a signal arrives."""
     end = time.monotonic() + seconds
     with suppress(KeyboardInterrupt), interruptible():
-        click.echo(
+        emit(
             "Listening for spans; Ctrl-C ends the recording. Start your programs with\n"
             f"    OTEL_EXPORTER_OTLP_ENDPOINT={receiver.endpoint} OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf",
             err=True,

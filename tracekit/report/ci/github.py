@@ -6,8 +6,8 @@ import html
 import re
 from pathlib import Path
 
+from tracekit.base.ci_commands import defuse
 from tracekit.base.words import clean, count
-from tracekit.report.ci.log import defuse
 from tracekit.report.ci.outcome import Case, Outcome, Status, shorten, within
 
 ANNOTATIONS, MESSAGE_BYTES, SUMMARY_BYTES = 10, 4_000, 1 << 20

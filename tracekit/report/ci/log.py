@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import re
-
 from tracekit.analysis.blame import causes_first
 from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base import shell
@@ -16,13 +14,6 @@ from tracekit.report.terminal import LABEL, render
 FEW_RUNS = 3
 """With more runs than this, a run that holds gets a single line."""
 SUMMARY_CASES = 30
-
-COMMAND = re.compile(r"^(?:[^\S\n]|\x1b\[\d+m)*::(?=[a-z])|##(?:vso|teamcity)?\[", re.MULTILINE | re.IGNORECASE)
-
-
-def defuse(text: str) -> str:
-    """GitHub, Azure and TeamCity obey commands in a job's log. A recorded value must not become one."""
-    return COMMAND.sub(lambda found: f"{found[0][:-1]}\\x{ord(found[0][-1]):x}", text)
 
 
 def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width: int) -> str:

@@ -1,0 +1,36 @@
+"""The one way to standard output and standard error. tests/cli/test_output.py checks that nothing else prints."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+
+import click
+
+from tracekit.base.ci_commands import defuse, defuse_json, defuse_toml, defuse_xml
+
+
+def _defuse_styled(text: str) -> str:
+    """A log gets the text without its colors, and removing them could join the halves of a command."""
+    text = defuse(text)
+    plain = click.unstyle(text)
+    return text if defuse(plain) == plain else defuse(plain)
+
+
+ESCAPES: Mapping[str, Callable[[str], str]] = {
+    "text": _defuse_styled,
+    **dict.fromkeys(("json", "jsonl", "sarif", "gitlab"), defuse_json),
+    "junit": defuse_xml,
+    "toml": defuse_toml,
+    "csv": str,  # CSV has no escapes, and its values must not change.
+    "github": str,  # These commands are our own, and the recorded text in them is escaped already.
+}
+
+
+def emit(text: str = "", *, format: str = "text", err: bool = False, end: str = "\n") -> None:
+    """Prints text so that a CI host finds no command in it, and a parser of its format finds the same values.
+
+    err: print to standard error.
+    """
+    # click removes escape sequences where it shows no colors. Data, and a line that is redrawn, must keep theirs.
+    keeps_sequences = format != "text" or text.startswith("\r")
+    click.echo(ESCAPES[format](text) + end, err=err, nl=False, color=keeps_sequences or None)
