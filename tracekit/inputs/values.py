@@ -12,6 +12,7 @@ from typing import Any, Protocol
 
 import pyarrow as pa
 
+from tracekit.base.ci_commands import defuse
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text, plain
@@ -79,7 +80,7 @@ def not_a_run(value: object) -> TracekitError:
 def _warn(note: str) -> None:
     import logging
 
-    logging.getLogger("tracekit").warning("%s", clean(note))
+    logging.getLogger("tracekit").warning("%s", defuse(clean(note)))
 
 
 def _read_table(source: Any, formats: Sequence[str]) -> Trace:
