@@ -55,7 +55,7 @@ def printed(tmp_path, monkeypatch, capsys):
     monkeypatch.delenv("GITHUB_STEP_SUMMARY", raising=False)
     for file, stale in ((FILE, True), ("fresh.jsonl", False)):
         text = "".join(f"{json.dumps(row)}\n" for row in events(stale=stale))
-        Path(file).write_text(text.replace('"a"', f'"{NAME}"') + END)
+        Path(file).write_text(text.replace('"a"', f'"{NAME}"') + END.decode())
 
     def run(line):
         with pytest.raises(SystemExit):

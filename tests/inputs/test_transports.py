@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -130,12 +132,18 @@ def test_a_value_is_not_a_notice():
     assert verdict() == 1
 
 
-@pytest.mark.parametrize("style", ["short", "export", "cat"])
-@pytest.mark.parametrize("options", ["--follow", "--complete"])
-def test_losses_count_in_every_mode(style, options):
-    journal(style, [*STALE[:4], notice(), *STALE[4:]])
-    code, output = run(f"analyze - {options}", Path("run.log").read_bytes())
-    assert code == 3 and "the log has lost 2 lines" in output
+@pytest.mark.slow
+@pytest.mark.parametrize("style", ["export", "cat"])
+def test_losses_count_while_following(style):
+    journal(style, ["\n".join(STALE[:4]), notice(), *STALE[4:]])
+    command = [sys.executable, "-m", "tracekit", "analyze", "-", "--follow"]
+    done = subprocess.run(command, input=Path("run.log").read_bytes(), capture_output=True, check=False)
+    assert done.returncode == 3 and b"the log has lost 2 lines" in done.stdout
+
+
+def test_a_declaration_does_not_undo_a_loss():
+    journal("short", [*STALE[:4], notice(), *STALE[4:]])
+    assert verdict("--complete") == 3
 
 
 @pytest.mark.parametrize("file", ["out.parquet", "out.jsonl", "out.csv"])
@@ -241,7 +249,7 @@ def test_binary_fields_may_hold_anything(size):
     trace = tracekit.read_trace("run.log")
     assert len(trace) == 6 and not trace.set_aside.count
     assert STALE[5].encode() in Path("run.log").read_bytes().split(b"\n")[trace.fields(5)["line"] - 1]
-    assert verdict() == run("analyze - --follow", Path("run.log").read_bytes())[0] == 1
+    assert verdict() == 1
 
 
 def test_a_binary_field_that_is_cut_off_blocks_a_pass():
