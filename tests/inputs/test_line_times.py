@@ -60,6 +60,7 @@ def test_skew_applies_between_files():
 
 def test_line_numbers_are_not_times():
     assert joined(WRITES, [(1, "read", 4, 20, 25)], "{t} " + MAP) == 3
+    assert joined(WRITES, [(1, "read", 4, 20, 22)], "{t:02}:1" + LINE) == 3
 
 
 def test_times_go_on_past_midnight():

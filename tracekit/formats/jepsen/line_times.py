@@ -18,7 +18,7 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 READERS = ("jepsen-edn", "jepsen-log")
-LOGGER = r"^[A-Z\[\] ]*(?P<time>\d+(?:[-/][\d/-]+[T ]\d+)?[:.][\d:.,+-]*[\dZ])"
+LOGGER = r"^[A-Z\[\] ]*(?P<time>[\d/-]+[T :.][\d:.,+-]*[\dZ])"
 """Matches the time at the start of a logger's line, which may follow the level."""
 EPOCH_UNITS = {13: "ms", 16: "us", 19: "ns"}
 """The unit of a time since 1970, by its digits. Any other number is in seconds."""
@@ -32,7 +32,8 @@ def with_logger_times(trace: Trace, lines: pa.Array) -> Trace:
     if line is None or not len(trace) or "time_ns" in trace:
         return trace
     first = int(line.values.min()) - 1
-    if not re.match(LOGGER, lines[first].as_py()):
+    start = re.match(LOGGER, lines[first].as_py())
+    if not start or not re.search(r":\d\d:|\.", start["time"]):  # From grep -n, 12:10 is a line and a process.
         return trace
     from tracekit.formats.captures import extract_groups
 
