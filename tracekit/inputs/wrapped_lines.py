@@ -68,13 +68,12 @@ def prefix_fields(start: str, texts: pa.Array) -> Fields:
 
 
 def json_fields(texts: pa.Array, paths: Sequence[str]) -> Fields:
-    """Returns the members of JSON objects. Each takes a pass of the parser, so only those that occur are read."""
-    from tracekit.mappings.rows import json_strings
+    """Returns the members of JSON objects as strings. A slash in a path leads into a nested object."""
+    from tracekit.formats.tables.json_paths import extract_strings
+    from tracekit.formats.tables.table import Step
 
-    contents = texts.buffers()[2].to_pybytes()
-    present = [path for path in paths if f'"{path.rpartition("/")[2]}"'.encode() in contents]
-    columns = json_strings(texts, [f"/{path}" for path in present])
-    return dict.fromkeys(paths, pa.nulls(len(texts), texts.type)) | dict(zip(present, columns, strict=True))
+    routes = [tuple(map(Step, path.split("/"))) for path in paths]
+    return dict(zip(paths, extract_strings(texts, routes), strict=True))
 
 
 def join_pieces(lines: Lines, fields: Fields) -> Lines:

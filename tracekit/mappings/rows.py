@@ -16,10 +16,9 @@ from tracekit.formats.accounting import Ledger
 from tracekit.formats.captures import values_of_key
 from tracekit.formats.tables.cells import build_columns, column_of, number_or_text
 from tracekit.formats.tables.json_documents import split_documents
-from tracekit.formats.tables.json_paths import extract
 from tracekit.formats.tables.json_rows import REPEATED_KEY, is_start_of_object
 from tracekit.formats.tables.json_table import JsonTable, load_embedded
-from tracekit.formats.tables.table import Needs, Step, Table, first_names
+from tracekit.formats.tables.table import Needs, Table, first_names
 from tracekit.formats.text import (
     DAMAGED,
     Rejects,
@@ -40,14 +39,6 @@ PAIRS = "pairs"
 """The ``key=value`` pairs in a pattern's group of this name also become columns."""
 JSON_VALUE = rf'^\s*(?:\[\s*(?:[\[\]{{"]|{NUMBER}\s*,|{NUMBER}\s*\]\s*$)|(?:"[^"]*"|{NUMBER}|true|false|null)\s*$)'
 """Matches a line that is JSON, but not an object."""
-
-
-def json_strings(texts: pa.Array, pointers: Sequence[str]) -> list[pa.Array]:
-    """Returns the string at each JSON pointer, which is null where a text lacks it or is not JSON."""
-    routes = [tuple(map(Step, pointer.split("/")[1:])) for pointer in pointers]
-    return [
-        Values.of_json(found, bulk=True).texts().cast(pa.large_string()) for found in extract(texts, routes).columns
-    ]
 
 
 def read_table(data: bytes | pa.Table, layout: Layout, file: Path, needs: Needs, rejects: Rejects) -> Table:

@@ -159,7 +159,7 @@ class Cells(NamedTuple):
         spans, is_string = self.spans, self.kind == STRING
         spans[:, 0] += is_string
         spans[:, 1] -= is_string
-        return self.coded(self.text.source.gather(spans), _unescaped)
+        return self.coded(self.text.source.gather(spans), unescape)
 
     def texts(self) -> pa.StringArray:
         """Returns each row's JSON as it is written, or null."""
@@ -207,7 +207,7 @@ def _parse_all(texts: pa.Array) -> list[Any]:
     return values
 
 
-def _unescaped(texts: pa.Array) -> pa.Array:
+def unescape(texts: pa.Array) -> pa.Array:
     """Decodes the insides of strings. Two that differ may give the same."""
     data = texts.buffers()[2]
     if not data or b"\\" not in data.to_pybytes():

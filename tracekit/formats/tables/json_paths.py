@@ -17,7 +17,7 @@ from tracekit.base.threads import parallel_map
 from tracekit.formats.captures import bytes_of
 from tracekit.formats.json_columns import BYTES_PER_STEP
 from tracekit.formats.pieces import PIECE
-from tracekit.formats.tables.json_cells import Cells, Members
+from tracekit.formats.tables.json_cells import Cells, Members, unescape
 from tracekit.formats.tables.json_rows import parse_lines, repeated_keys, split_records, write_json
 from tracekit.formats.tables.table import COUNT, EACH, Step, follow
 from tracekit.kernels.json_values import LIST, OBJECT
@@ -58,6 +58,18 @@ def extract(records: pa.Array, routes: Sequence[Route], guarded: Collection[str]
         {key for part in parts for key in part.keys},
         {start + row: key for start, part in zip(bounds, parts, strict=False) for row, key in part.repeated.items()},
     )
+
+
+def extract_strings(records: pa.Array, routes: Sequence[Route]) -> list[pa.Array]:
+    """Returns the strings at some routes. Other values stay JSON."""
+    columns = extract(records, routes).columns
+    return [pa.concat_arrays([_unquote(chunk).cast(pa.large_string()) for chunk in one.chunks]) for one in columns]
+
+
+def _unquote(values: pa.Array) -> pa.Array:
+    is_string = pc.starts_with(values, '"').fill_null(False)
+    insides = pc.binary_slice(values.filter(is_string).view(pa.binary()), 1, -1).view(pa.string())
+    return pc.replace_with_mask(values, is_string, unescape(insides))
 
 
 def _extract_batch(routes: Sequence[Route], guarded: Collection[str], size: int, records: pa.Array) -> Extracted:
