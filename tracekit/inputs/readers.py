@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from tracekit.errors import TracekitError
 from tracekit.formats.format import Format
@@ -37,21 +37,45 @@ def mapping_in(format: str) -> MappingFile:
     return load_mapping(Path(format))
 
 
+class Choice(NamedTuple):
+    """What reads a log: a format's name, a mapping with the name of its file, or a mapping with its drafted text."""
+
+    name: str = ""
+    mapping: MappingFile | None = None
+    draft: str = ""
+
+
+def choose_reader(log: Path, head: bytes, format: str | None, *, sample: Path | None = None) -> Choice:
+    """Decides what reads a log, whole or in pieces. Raises TracekitError TK2xx if nothing does.
+
+    sample: the lines to draft a mapping from, if not the whole log.
+    """
+    if format and is_mapping(format):
+        mapping = mapping_in(format)
+        refuse_known_binary(log, head)
+        return Choice(format, mapping)
+    if format and format != INFER:
+        return Choice(format)
+    draft = format.drafts.get(log) if isinstance(format, Drafted) else None
+    if draft is None:
+        known = own_reader(log, head) if format == INFER else recognise(log, head)
+        if known:
+            return Choice(known.name)
+    if not format or not head:
+        raise unknown_format(log, head)
+    refuse_known_binary(log, head)
+    draft = draft or draft_of([sample or log])
+    return Choice(mapping=draft.mapping, draft=draft.text)
+
+
 def read_log(log: Path, format: str | None) -> list[Trace]:
     """Reads a log as it is. Raises TracekitError TK2xx if it is not of the format, or of no known one."""
     head = head_of(log)
     refuse_container(log, head)
-    if format and is_mapping(format):
-        return read_mapped(log, mapping_in(format))
-    if format and format != INFER:
-        return read_known(log, format_named(format))
-    drafted = format.drafts.get(log) if isinstance(format, Drafted) else None
-    if known := None if drafted else (own_reader if format else recognise)(log, head):
-        return read_known(log, known)
-    if not format or not head:
-        raise unknown_format(log, head)
-    refuse_known_binary(log, head)
-    return read_mapped(log, (drafted or draft_of([log])).mapping)
+    choice = choose_reader(log, head, format)
+    if choice.mapping:
+        return read_mapped(log, choice.mapping)
+    return read_known(log, format_named(choice.name))
 
 
 def read_mapped(log: Path, mapping: MappingFile) -> list[Trace]:

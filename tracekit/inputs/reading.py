@@ -98,7 +98,7 @@ def existing(path: str | os.PathLike[str]) -> Path:
 def _read_file(file: Path, format: str | Sequence[str] | None, progress: Progress | None) -> list[Trace]:
     if format is not None and not isinstance(format, str):
         if len(format) > 1:
-            return _read_with_best_format(file, format, progress)
+            return read_with_best_format(file, format, progress)[1]
         format = format[0] if format else None
     head = head_of(file)
     if format == NATIVE or (head.startswith(MAGIC) and format in (None, INFER) and _is_native(file, format)):
@@ -155,13 +155,15 @@ def validate_format(name: str) -> None:
         format_named(name)
 
 
-def _read_with_best_format(file: Path, formats: Sequence[str], progress: Progress | None) -> list[Trace]:
-    """Reads with the format that skips the fewest rows. Ties go to the one with most fields, then to the first."""
+def read_with_best_format(file: Path, formats: Sequence[str], progress: Progress | None) -> tuple[str, list[Trace]]:
+    """Returns the format that skips the fewest rows, and its traces. Ties go to most fields, then to the first."""
     for name in formats:  # a broken mapping is an error, not a reason to use another
         validate_format(name)
     outcomes = try_each([partial(_read_file, file, name, progress) for name in formats])
-    if readings := [traces for traces in outcomes if isinstance(traces, list)]:
-        return min(readings, key=lambda traces: (skipped_rows(traces), -recorded_fields(traces)))
+    readings = {name: traces for name, traces in zip(formats, outcomes, strict=True) if isinstance(traces, list)}
+    if readings:
+        best = min(readings, key=lambda name: (skipped_rows(readings[name]), -recorded_fields(readings[name])))
+        return best, readings[best]
     errors = (error for error in outcomes if isinstance(error, TracekitError))
     raise TracekitError(
         "TK201", "the file is not in any of the formats given with --from", at=str(file),

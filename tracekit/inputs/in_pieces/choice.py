@@ -4,22 +4,20 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tracekit.formats.compression import compression_of
 from tracekit.formats.excerpt import not_in_pieces
 from tracekit.formats.text import UTF_16_MARKS, head_of
-from tracekit.inputs.containers import TAR, ZIP, refuse_known_binary
-from tracekit.inputs.drafting import Drafted, draft_of
+from tracekit.inputs.containers import TAR, ZIP
 from tracekit.inputs.in_pieces.dialect import Dialect
 from tracekit.inputs.in_pieces.jepsen import Lines, Maps
 from tracekit.inputs.in_pieces.native import Csv, JsonLines
 from tracekit.inputs.memory_files import MemoryPath
-from tracekit.inputs.readers import is_mapping, mapping_in, recorded_fields, skipped_rows, try_each
-from tracekit.inputs.reading import read_traces, validate_format
-from tracekit.inputs.recognition import INFER, NATIVE, own_reader, recognise, unknown_format
+from tracekit.inputs.readers import choose_reader, is_mapping, mapping_in
+from tracekit.inputs.reading import read_with_best_format, validate_format
+from tracekit.inputs.recognition import NATIVE
 from tracekit.inputs.wrappers import is_wrapped
 from tracekit.trace.parquet import MAGIC
 
@@ -38,6 +36,20 @@ def choose_format(path: Path, formats: Sequence[str], start: bytes, *, can_open:
     """
     for name in formats:
         validate_format(name)
+    _require_plain_text(path, formats, start)
+    sample = MemoryPath.of_file(path, start)
+    head = head_of(sample)
+    format = formats[0] if formats else None
+    if len(formats) > 1:
+        format, _ = read_with_best_format(sample, formats, None)
+    _refuse_wrapper(path, head, format)
+    choice = choose_reader(path if can_open else sample, head, format, sample=sample)
+    if choice.draft:
+        return {"name": "", "draft": choice.draft}
+    return {"name": str(choice.name)}
+
+
+def _require_plain_text(path: Path, formats: Sequence[str], start: bytes) -> None:
     if start.startswith(UTF_16_MARKS):
         raise not_in_pieces(str(path), "text in UTF-16", "convert it to UTF-8")
     if compression_of(start) or re.match(TAR, start) or (re.match(ZIP, start) and path.suffix == ".zip"):
@@ -46,35 +58,14 @@ def choose_format(path: Path, formats: Sequence[str], start: bytes, *, can_open:
         raise not_in_pieces(str(path), "a Parquet file that is not a tracekit trace")
     if b"\n" not in start and b"\r" in start.rstrip():
         raise not_in_pieces(str(path), "lines that end in a carriage return alone", "convert them to line feeds")
-    sample = MemoryPath.of_file(path, start)
-    head, format = head_of(sample), _best(sample, formats)
+
+
+def _refuse_wrapper(path: Path, head: bytes, format: str | None) -> None:
     mapping = mapping_in(format) if format and is_mapping(format) else None
     if is_wrapped(head) and not (mapping and (mapping.unwrap is False or mapping.layout.keep_colours)):
         step = "if a mapping reads the lines as they are, add unwrap = false to it; otherwise remove the wrapper"
         what = "lines in a wrapper such as Docker's or syslog's, or with colors or no-break spaces"
         raise not_in_pieces(str(path), what, step)
-    if format and format != INFER:
-        if mapping:
-            refuse_known_binary(path, head)
-        return {"name": str(format)}
-    drafted = format.drafts.get(path) if isinstance(format, Drafted) else None
-    if known := None if drafted else (own_reader if format else recognise)(path if can_open else sample, head):
-        return {"name": known.name}
-    if not format or not head:
-        raise unknown_format(path, head)
-    refuse_known_binary(path, head)
-    return {"name": "", "draft": (drafted or draft_of([sample])).text}
-
-
-def _best(sample: Path, formats: Sequence[str]) -> str | None:
-    """Returns the format that skips the fewest rows, and among those the one with most fields."""
-    if len(formats) < 2:
-        return formats[0] if formats else None
-    outcomes = zip(formats, try_each([partial(read_traces, sample, name) for name in formats]), strict=True)
-    readings = {name: traces for name, traces in outcomes if isinstance(traces, list)}
-    if not readings:
-        read_traces(sample, formats)  # It raises the error that lists them all.
-    return min(readings, key=lambda name: (skipped_rows(readings[name]), -recorded_fields(readings[name])))
 
 
 def dialect_of(path: Path, choice: Mapping[str, str]) -> Dialect:
