@@ -179,6 +179,7 @@ class Layout:
     templates: by the column to which they apply.
     keep_colours: whether ANSI color codes stay in the lines, because a pattern refers to them.
     pattern_text: `pattern` as a person wrote it. A draft's is too loose for a second match to mean anything.
+    file_names: by the name of a file, its ``@file``, if another file of the run has the same `stem`.
     """
 
     kind: str
@@ -192,6 +193,7 @@ class Layout:
     templates: Mapping[str, tuple[Template, ...]] = field(default_factory=dict)
     keep_colours: bool = False
     pattern_text: str = ""
+    file_names: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def slots(self) -> set[str]:

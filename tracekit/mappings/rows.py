@@ -355,7 +355,8 @@ def select_rows(table: Table, layout: Layout, file: Path, rejects: Rejects) -> T
             rows = table.column(kept.column).matching(kept.wanted) == kept.keep
             _select_lines(rows, table.lines, table.texts, rejects, IGNORED)
             table = table if rows.all() else table.take(np.flatnonzero(rows))
-    table.columns |= {FILE: Values.constant(stem(file), len(table)), PATH: Values.constant(str(file), len(table))}
+    name = layout.file_names.get(file.name) or stem(file)
+    table.columns |= {FILE: Values.constant(name, len(table)), PATH: Values.constant(str(file), len(table))}
     return table
 
 
