@@ -15,11 +15,10 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.containers import opened
 from tracekit.inputs.memory_files import MemoryPath
 from tracekit.inputs.reading import STORED
-from tracekit.inputs.tables import parts_of
+from tracekit.inputs.tables import NEVER_RECORDINGS, parts_of
 from tracekit.registry import format_of_folder
 from tracekit.trace.storage import S3, as_path
 
-NEVER_RECORDINGS = {".html", ".md", ".png", ".py", ".pyc", ".sarif", ".sh", ".svg", ".toml", ".xml", ".yaml", ".yml"}
 OWN_OUTPUT = re.compile(
     rb'[\s\[{]*("schema": "tracekit\.(result|baseline)|"\$schema": "[^"]*sarif|"check_name"|\]\s*$)'
 )

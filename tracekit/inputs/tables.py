@@ -26,6 +26,7 @@ from tracekit.trace.parquet import MAGIC, open_parquet, read_table
 from tracekit.trace.schema import FIELD, REQUIRED
 from tracekit.trace.trace import Trace
 
+NEVER_RECORDINGS = {".html", ".md", ".png", ".py", ".pyc", ".sarif", ".sh", ".svg", ".toml", ".xml", ".yaml", ".yml"}
 PART = re.compile(r"(?:part-\d+.*|part\.\d+|data_\d+|[\da-f]{32}-\d+)\.parquet")
 """Matches the names that Spark, Dask, DuckDB and Arrow give to the parts of a table."""
 PARTITION = re.compile(r"([^=]+)=(.*)")
