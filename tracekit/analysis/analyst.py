@@ -78,6 +78,7 @@ class Analyst:
     resources: Resources = field(default_factory=Resources)
     progress: Progress = lambda what, done, total: None
     for_report: bool = False
+    _files: Files = field(default_factory=Files)
     _stack: ExitStack = field(default_factory=ExitStack)
 
     def __enter__(self) -> Self:
@@ -104,6 +105,10 @@ class Analyst:
 
     def read(self, files: Files, config: Config, read: Reader = read_traces, **more: Any) -> Inputs:
         """Does what `read_runs` does. In place of a large run, it returns a sample that only `check` can use."""
+        self._files = files
+        return self._read(files, config, read, **more)
+
+    def _read(self, files: Files, config: Config, read: Reader, **more: Any) -> Inputs:
         is_local = self.resources.engine in (None, "local")
         estimates = [file_bytes(file, self._room) for file in files.paths.values()]
         peak = sum(one.loaded for one in estimates) + max((one.extra for one in estimates), default=0)
@@ -126,8 +131,52 @@ class Analyst:
     ) -> Iterator[tuple[Sequence[str], RunResult | TracekitError]]:
         """Yields the files and the result of each run. An error costs only its own run.
 
+        Runs that follow each other in time come last, because they may turn out to be one.
+
         is_stopped: whether the user has pressed Ctrl-C. The remaining runs are then `unchecked`.
         """
+        results = self._check_each(runs, config, command, progress, is_stopped)
+        if len(runs) < 2:
+            yield from results
+            return
+        from tracekit.analysis.continuations import Continuations, series_of_runs
+
+        all_series = series_of_runs(runs, config)
+        waiting = {member.path for series in all_series for member in series}
+        continuations = Continuations({}, config, partial(self._check_joined, config, command, is_stopped))
+        for paths, result in results:
+            if waiting.isdisjoint(paths):
+                yield paths, result
+            elif isinstance(result, TracekitError) or self.for_report:
+                continuations.checked[paths[0]] = paths, result
+            else:
+                continuations.checked[paths[0]] = paths, replace(result, execution=None)
+        for series in all_series:
+            continuations.settle(series)
+        yield from continuations.checked.values()
+
+    def _check_joined(
+        self, config: Config, command: str, is_stopped: Callable[[], bool], paths: Sequence[str]
+    ) -> RunResult | None:
+        """Checks some of the files as ``--join`` would. Returns None after an error or Ctrl-C."""
+        if is_stopped():
+            return None
+        files = Files({path: self._files.paths[path] for path in paths}, self._files.named)
+        with suppress(TracekitError, KeyboardInterrupt):
+            inputs = self._read(files, replace(config, given={**config.given, "join": True}), read_traces)
+            if len(inputs.runs) == 1 and not inputs.errors:
+                [(_, result)] = self._check_each(inputs.runs, config, command, None, is_stopped)
+                return result if isinstance(result, RunResult) else None
+        return None
+
+    def _check_each(
+        self,
+        runs: Mapping[Trace, Sequence[str]],
+        config: Config,
+        command: str,
+        progress: whole.Progress | None,
+        is_stopped: Callable[[], bool],
+    ) -> Iterator[tuple[Sequence[str], RunResult | TracekitError]]:
         spread = self._large.spread(runs, config) if "_large" in vars(self) else {}
         traces = list(runs)
         settings = [config.settings(*paths) for paths in runs.values()]

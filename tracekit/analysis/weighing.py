@@ -7,7 +7,7 @@ excerpt has no verdict but the violation that it was made for.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from tracekit.base.immutable import amend, immutable
@@ -87,12 +87,29 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
             elif failing := [r for r in affected if r.verdict is not Verdict.HOLDS and _is_shown(r)]:
                 names = {result.check for result in failing}
                 doubts += _reversals(failing, judge(_under(other, execution), names), guess, other)
-    weighed = {result.check: result for result in results}
-    for doubt in doubts:
-        weighed[doubt.result.check] = _withdraw(weighed.get(doubt.result.check, doubt.result), doubt)
+    weighed = _apply(doubts, results)
     if execution.excerpt is not None:
         return _as_excerpt(weighed, execution.excerpt)
     return _suggest_complete(list(weighed.values()), execution, judge)
+
+
+def weigh_against(
+    results: Sequence[CheckResult], otherwise: Sequence[CheckResult] | None, guess: Guess
+) -> list[CheckResult]:
+    """Weighs results against those under a guess's only alternative. None means that it could not be tried."""
+    (other,) = guess.alternatives
+    if otherwise is None:
+        doubts = _possible_reversals([result for result in results if result.verdict in DECIDED], guess, other)
+    else:
+        doubts = _reversals(results, otherwise, guess, other)
+    return list(_apply(doubts, results).values())
+
+
+def _apply(doubts: Iterable[Doubt], results: Sequence[CheckResult]) -> dict[str, CheckResult]:
+    weighed = {result.check: result for result in results}
+    for doubt in doubts:
+        weighed[doubt.result.check] = _withdraw(weighed.get(doubt.result.check, doubt.result), doubt)
+    return weighed
 
 
 def require_shown(results: Sequence[CheckResult], execution: Execution) -> list[CheckResult]:

@@ -9,6 +9,7 @@ from pathlib import Path
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed
 from tracekit.inputs.aligning import MAX_ZONE_HOURS, align, time_range
+from tracekit.inputs.series import follow_each_other
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.join import first_seqs
@@ -61,6 +62,41 @@ def group_into_runs(logs: Sequence[Trace], *, mapped: bool = False) -> list[list
     return [[logs[member] for member in group] for group in in_order]
 
 
+def group_by_period(logs: Sequence[Trace], *, mapped: bool) -> list[list[Trace]]:
+    """Does what `group_into_runs` does. If that puts a process in a run twice, each period is grouped by itself."""
+    groups = group_into_runs(logs, mapped=mapped)
+    if not any(map(_repeats_a_process, groups)):
+        return groups
+    ranges = {log: times for log in logs if (times := time_range(log))}
+    if len(ranges) < len(logs):
+        return groups
+    periods: list[list[Trace]] = [[]]
+    for log in sorted(logs, key=ranges.__getitem__):
+        if _repeats_a_process([*periods[-1], log]):
+            periods.append([])
+        periods[-1].append(log)
+    spans = [(ranges[period[0]][0], max(ranges[log][1] for log in period)) for period in periods]
+    if len(set(spans)) < len(spans) or not follow_each_other(spans):
+        return groups
+    return [group for period in periods for group in group_into_runs(period, mapped=mapped)]
+
+
+def _repeats_a_process(logs: Sequence[Trace]) -> bool:
+    """Whether a process is in two of the logs, and no recorded `seq` says how they fit together."""
+    if len(logs) < 2:
+        return False
+    recorded = [_recorded_processes(log) for log in logs if not (log.numbered or log.fragment)]
+    return sum(map(len, recorded)) > len(frozenset().union(*recorded))
+
+
+def is_mapped(log: Trace) -> bool:
+    """Whether it is a program's own log, which a mapping has read."""
+    from tracekit.mappings.shipped import FORMATS
+
+    shipped = {format.name for format in FORMATS}
+    return any(one.reader in (DRAFTED, *shipped) or one.reader.endswith(".toml") for one in log.accounts)
+
+
 def split_by_folder(files: Mapping[Trace, str], depth: int = 0) -> Iterator[list[Trace]]:
     """Keeps folders apart if they record the same process, because they then hold different runs."""
     folders: dict[tuple[str, ...], dict[Trace, str]] = defaultdict(dict)
@@ -108,13 +144,20 @@ def _time_between(logs: Sequence[Trace]) -> int:
 
 def guess_joined(logs: Sequence[Trace]) -> Guess:
     """The guess that logs are one run. The same threads at other times, or on clocks from 0, speak against it."""
-    threads = [{name.partition("/")[2] for name in _recorded_processes(log) if "/" in name} for log in logs]
+    threads = list(map(_threads, logs))
     stopwatches = all((times := time_range(log)) is None or 0 <= times[0] < HOUR_NS for log in logs)
     others = []
     if (shared := set.intersection(*threads)) and (stopwatches or _time_between(logs) > 0):
         evidence = f"each of them has a process called {min(shared)}"
         others.append(Alternative("each is a separate run", evidence, "--separate", reverses=(VIOLATION,)))
     return Guess(Assumed.READER, "the logs are one run", "they record different processes", "--join", others)
+
+
+def _threads(log: Trace) -> set[str]:
+    """The names that follow that of the file, as in ``n1/main``. In ``n1/raft`` from ``n1/raft.log``, there is none."""
+    threads = {name.rpartition("/")[2] for name in _recorded_processes(log) if "/" in name}
+    file = Path(log.path or "").name
+    return {thread for thread in threads if not f"{file}.".startswith(f"{thread}.")}
 
 
 def seem_one_run(logs: Sequence[Trace]) -> bool:

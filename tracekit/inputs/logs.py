@@ -13,8 +13,8 @@ from tracekit.base.statements import Assumed
 from tracekit.base.words import listed
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.drafting import Drafted, draft_by_kind, draft_of, how_to_save, logs_in, without_servers
-from tracekit.inputs.near_traces import Outcome, is_better, needs_draft
-from tracekit.inputs.readers import MISFITS
+from tracekit.inputs.near_traces import Outcome, is_better, needs_draft, readers_of
+from tracekit.inputs.readers import MISFITS, is_mapping, mapping_in, with_file_names
 from tracekit.inputs.reading import Reader, existing, read_span_files
 from tracekit.inputs.recognition import INFER
 from tracekit.inputs.sharing import share
@@ -28,6 +28,7 @@ from tracekit.trace.trace import Trace
 if TYPE_CHECKING:
     from tracekit.inputs.rotation import Rotated
     from tracekit.mappings.drafts.infer import Draft
+    from tracekit.mappings.mapping import MappingFile
 
 MAX_SHARED_BYTES = 4 << 20
 """Files up to this size may be read side by side. A larger one keeps all processors busy by itself."""
@@ -56,6 +57,7 @@ class Logs:
     named: Collection[str] = field(default_factory=set)
     about: Collection[str] = ()
     in_parallel: bool = False
+    _file_names: dict[Path, str] = field(default_factory=dict)
 
     def read_all(self, files: Mapping[str, Path]) -> tuple[Origins, dict[str, TracekitError]]:
         """Returns the logs, and the errors by path. Raises TracekitError TK3xx for a wrong setting."""
@@ -63,11 +65,13 @@ class Logs:
             return dict.fromkeys(spans, tuple(files)), {}
         outcomes = self._read_each({(path,): file for path, file in files.items()})
         if self.join is not False and len(files) > 1:
-            outcomes = self._with_rotated(files, outcomes)
+            outcomes = self._put_together(files, outcomes)
         logs = {log: paths for paths, found in outcomes.items() if isinstance(found, list) for log in found}
         return logs, {paths[0]: error for paths, error in outcomes.items() if isinstance(error, TracekitError)}
 
     def _try(self, file: Path, formats: Sequence[str]) -> Outcome:
+        if name := self._file_names.get(file):
+            formats = [with_file_names(format, {file.name: name}) for format in formats]
         try:
             return self.read(file, formats)
         except TracekitError as error:
@@ -114,7 +118,20 @@ class Logs:
         readers = sorted({account.reader for log in logs for account in log.accounts})
         servers = [name for name in readers if (known := find_format(name)) and known.scattered]
         again = {paths: self._try(files[paths], servers) for paths in unknown if servers}
-        return {paths: found for paths, found in again.items() if isinstance(found, list)}
+        alike: dict[Paths, Outcome] = {paths: found for paths, found in again.items() if isinstance(found, list)}
+        rest = {paths: files[paths] for paths in again if paths not in alike}
+        for name in servers if rest else ():
+            siblings = [files[paths] for paths, log in _single_logs(outcomes).items() if name in readers_of(log)]
+            alike |= self._find_idle(rest, name, siblings)
+        return alike
+
+    def _find_idle(self, files: Mapping[Paths, Path], format: str, siblings: Sequence[Path]) -> dict[Paths, Outcome]:
+        """A server that never led may log no event. It still writes what its siblings write, and a client does not."""
+        from tracekit.inputs.server_logs import written_like
+
+        similar = written_like(siblings, files.values())
+        outcomes = {paths: self._try(file, [format]) for paths, file in files.items() if file in similar}
+        return {paths: outcome for paths, outcome in outcomes.items() if _is_idle(outcome)}
 
     def _read_as_drafted(self, files: Mapping[Paths, Path], is_asked: bool) -> dict[Paths, Outcome]:
         """Reads files with one draft for each kind, unless they are separate runs.
@@ -138,10 +155,44 @@ class Logs:
 
     # Rotation
 
-    def _with_rotated(self, files: Mapping[str, Path], outcomes: dict[Paths, Outcome]) -> dict[Paths, Outcome]:
-        """Reads the files again if some are the pieces of a rotated log."""
+    def _put_together(self, files: Mapping[str, Path], outcomes: dict[Paths, Outcome]) -> dict[Paths, Outcome]:
+        """Finds the files that are one log: first those that are named so, and then any others."""
+        from tracekit.inputs.rotation import Rotated, find_by_content
+
+        rotated = self._find_by_name(files, outcomes)
+        joined = self._read_joined(rotated, files, outcomes)
+        sources = {paths: rotated[paths].joined() if paths in rotated else files[paths[0]] for paths in joined}
+        if self._name_files({sources[paths]: log for paths, log in _single_logs(joined).items()}):
+            outcomes = self._read_each({(path,): file for path, file in files.items()})
+            joined = self._read_joined(rotated, files, outcomes)
+
+        # Each log goes by its first file.
+        logs = {paths[0]: log for paths, log in _single_logs(joined).items()}
+        units = {paths[0]: rotated.get(paths) or Rotated(file, {paths[0]: file}) for paths, file in sources.items()}
+        longer = {tuple(log.files): log for log in find_by_content(units, logs, join=bool(self.join))}
+        if not longer:
+            return joined
+        taken = {path for paths in longer for path in paths}
+        others = {paths: log for paths, log in rotated.items() if taken.isdisjoint(paths)}
+        return self._read_joined(others | longer, files, outcomes)
+
+    def _name_files(self, logs: Mapping[Path, Trace]) -> bool:
+        """Chooses distinct names for the files that name their process. Returns whether any name has changed."""
+        mappings = [mapping_in(format) for format in self.formats if is_mapping(format)]
+        readers = {
+            DRAFTED if mapping.drafted else mapping.name for mapping in mappings if _takes_process_from_file(mapping)
+        }
+        if not readers:
+            return False
+        from tracekit.inputs.file_names import distinct_names
+
+        named = {file: log for file, log in logs.items() if readers_of(log) & readers}
+        self._file_names = distinct_names(named, join=bool(self.join))
+        return bool(self._file_names)
+
+    def _find_by_name(self, files: Mapping[str, Path], outcomes: Mapping[Paths, Outcome]) -> dict[Paths, Rotated]:
+        """Finds the files that are named like a rotated log, or whose lines name the same server."""
         from tracekit.inputs.rotation import confirmed, continued, named_alike
-        from tracekit.trace.torn import with_marks_of
 
         rotated = {}
         for candidate in named_alike({path: file for path, file in files.items() if file.is_file()}):
@@ -155,7 +206,14 @@ class Logs:
             for (path,), found in outcomes.items()
             if isinstance(found, list) and len(found) == 1 and not any(path in paths for paths in rotated)
         }
-        rotated |= {tuple(log.files): log for log in continued(files, single)}
+        return rotated | {tuple(log.files): log for log in continued(files, single)}
+
+    def _read_joined(
+        self, rotated: Mapping[Paths, Rotated], files: Mapping[str, Path], outcomes: dict[Paths, Outcome]
+    ) -> dict[Paths, Outcome]:
+        """Reads the files again if some are the pieces of one log. outcomes: those of the single files."""
+        from tracekit.trace.torn import with_marks_of
+
         if not rotated:
             return outcomes
         rest = {(path,): file for path, file in files.items() if not any(path in paths for paths in rotated)}
@@ -204,6 +262,14 @@ def _as_own_log(piece: Outcome, whole: Trace, rotated: Rotated) -> Outcome:
     other = Alternative("they are one log", "the files are named like a rotated log", together, reread)
     guess = Guess(Assumed.READER, f"each file is {chosen}", evidence, apart, [other])
     return [replace(log, inferred=(*log.inferred, guess)) for log in piece] if isinstance(piece, list) else piece
+
+
+def _takes_process_from_file(mapping: MappingFile) -> bool:
+    return any(source.target == "process" and "@file" in source.paths for source in mapping.sources)
+
+
+def _single_logs(outcomes: Mapping[Paths, Outcome]) -> dict[Paths, Trace]:
+    return {paths: one[0] for paths, one in outcomes.items() if isinstance(one, list) and len(one) == 1}
 
 
 def _is_small(file: Path) -> bool:

@@ -30,15 +30,16 @@ def needs_draft(outcome: Outcome) -> bool:
     """Whether a file has no known format, or only resembles a trace."""
     if isinstance(outcome, TracekitError):
         return outcome.kind is ErrorKind.UNKNOWN_FORMAT or outcome.code in ("TK104", "TK106")
-    return any(UNREAD in _readers(log) or _has_words_of_its_own(log) for log in outcome)
+    return any(UNREAD in readers_of(log) or _has_words_of_its_own(log) for log in outcome)
 
 
-def _readers(log: Trace) -> set[str]:
-    return {account.reader for account in log.accounts}
+def readers_of(log: Trace) -> frozenset[str]:
+    """Returns the formats and mappings that have read a log."""
+    return frozenset(account.reader for account in log.accounts)
 
 
 def _has_words_of_its_own(log: Trace) -> bool:
-    if not _readers(log) & {NATIVE, "a table", *GENERIC}:
+    if not readers_of(log) & {NATIVE, "a table", *GENERIC}:
         return False
     if words := {entry.text for entry in log.set_aside.first if entry.reason == UNKNOWN_KIND}:
         used = [Kind(code).label for code in unique(log.kind)]
@@ -57,7 +58,7 @@ def is_better(drafted: Outcome, known: Outcome, file: Path | None = None) -> boo
         return known.kind is ErrorKind.UNKNOWN_FORMAT or fields >= ORDERING & _column_names(file)
     old_events, old_fields = _evidence(known)
     gains = events >= old_events and fields >= old_fields and (events, fields) != (old_events, old_fields)
-    return gains or any(UNREAD in _readers(log) for log in known)
+    return gains or any(UNREAD in readers_of(log) for log in known)
 
 
 def _evidence(logs: Sequence[Trace]) -> tuple[int, set[str]]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
@@ -30,11 +30,32 @@ def is_mapping(format: str | None) -> bool:
     return bool(format and format.endswith(".toml"))
 
 
+class WithFileNames(str):
+    """The name of a mapping's file, with what ``@file`` stands for. See `tracekit.inputs.file_names`."""
+
+    file_names: Mapping[str, str]
+
+
+def with_file_names(format: str, file_names: Mapping[str, str]) -> str:
+    """Returns a value of ``--from`` that carries the ``@file`` of some files, by their names."""
+    named = WithFileNames(format)
+    named.file_names = file_names
+    return named if file_names and is_mapping(format) else format
+
+
+def file_names_of(format: str) -> Mapping[str, str]:
+    """Returns what `with_file_names` has added."""
+    return format.file_names if isinstance(format, WithFileNames) else {}
+
+
 def mapping_in(format: str) -> MappingFile:
     """Loads the mapping that ``--from`` names."""
     from tracekit.mappings.mapping import load_mapping
 
-    return load_mapping(Path(format))
+    mapping = load_mapping(Path(str(format)))
+    if file_names := file_names_of(format):
+        return replace(mapping, layout=replace(mapping.layout, file_names=file_names))
+    return mapping
 
 
 class Choice(NamedTuple):

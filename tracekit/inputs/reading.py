@@ -25,7 +25,7 @@ from tracekit.inputs.readers import (
 )
 from tracekit.inputs.recognition import INFER, NATIVE, format_named
 from tracekit.inputs.samples import find_sample
-from tracekit.inputs.tables import as_file, as_json_lines, is_trace, without_false_order
+from tracekit.inputs.tables import as_file, as_json_lines, is_trace, with_missing_parts, without_false_order
 from tracekit.inputs.thread_order import in_vector_order
 from tracekit.inputs.wrappers import is_wrapped
 from tracekit.registry import format_of_folder
@@ -76,13 +76,14 @@ def read_traces(
     TracekitError: TK1xx for native files; TK201 if the format is unknown or ambiguous; TK202 for an
         unknown format name; TK2xx from a format's reader.
     """
-    file = as_file(existing(path))
+    source = existing(path)
+    file = as_file(source)
     if file.is_dir():
         if owner := format_of_folder(file):
             return owner.read(file)
         return read_traces(_only_recording(file), format, progress)
     traces = (with_origin(without_false_order(trace, file), file) for trace in _read_file(file, format, progress))
-    return list(map(in_vector_order, traces))
+    return [with_missing_parts(in_vector_order(trace), source) for trace in traces]
 
 
 def existing(path: str | os.PathLike[str]) -> Path:

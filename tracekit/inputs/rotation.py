@@ -1,7 +1,8 @@
 """Recognizes the files of a rotated log, and puts them together again.
 
 Names alone do not decide: ``raft.log.1`` and ``raft.log.2`` may be two nodes, and files with dates may be the runs of
-two nights. So each file is first read by itself, and its times, processes and numbering must fit too.
+two nights. So each file is first read by itself, and its times, processes and numbering must fit too. Files with
+any other names are put together if their content proves that they are one log.
 """
 
 from __future__ import annotations
@@ -24,12 +25,26 @@ from tracekit.formats.compression import SUFFIXES
 from tracekit.formats.rollovers import HOUR
 from tracekit.formats.text import BYTE_ORDER_MARKS, as_utf8, head_of, read_binary
 from tracekit.inputs.aligning import time_range
+from tracekit.inputs.grouping import group_into_runs, is_mapped
 from tracekit.inputs.memory_files import MemoryPath, Origin, Tree
+from tracekit.inputs.near_traces import readers_of
+from tracekit.inputs.series import (
+    Member,
+    counters_of,
+    declared_run,
+    find_series,
+    follow_each_other,
+    has_long_pause,
+    is_one_log,
+    keeps_order,
+    members_of,
+    split_series,
+    starts_again,
+)
 from tracekit.inputs.tables import as_one_file, natural_order
 from tracekit.trace.accounts import Account, Shape
-from tracekit.trace.columns import Column
 from tracekit.trace.guesses import ANY_FIELD
-from tracekit.trace.join import first_seqs, has_line_order
+from tracekit.trace.join import first_seqs
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.trace import Trace
 
@@ -40,6 +55,8 @@ NAMES = (
     r"(?P<stem>.+)\.(?P<number>\d{1,3})(?P<end>\.[a-z]\w*)",
 )
 """How an older file is named after the live one, whose name is `stem` and `end`."""
+HEADER = rb'"?[A-Za-z_@][\w. ()-]*"?(?:[,;\t|] ?"?[A-Za-z_@][\w. ()-]*"?)+\r?\n'
+"""Matches a line that has only the names of columns."""
 
 
 class _Name(NamedTuple):
@@ -132,10 +149,21 @@ class JoinedPath(MemoryPath):
         texts = [text + b"\n" if text and not text.endswith(b"\n") else text for text in texts]
         sizes = [text.count(b"\n") for text in texts]
         origin = Origin(
-            f"{self.live.name} ({count(len(files), 'file')})", [file.name for file in files],
+            f"{self.live.name} ({count(len(files), 'file')})", _names_of(files),
             np.repeat(np.arange(len(files)), sizes), np.concatenate([np.arange(1, size + 1) for size in sizes]),
         )  # fmt: skip
         return MemoryPath.of_file(self.live, b"".join(texts), origin)
+
+
+def _names_of(files: Sequence[Path]) -> list[str]:
+    """Adds the folders if two files have the same name."""
+    names = [file.name for file in files]
+    return names if len(set(names)) == len(names) else [f"{file.parent.name}/{file.name}" for file in files]
+
+
+def _is_foreign_binary(file: Path) -> bool:
+    head = head_of(file)
+    return b"\0" in head[:1000] and not head.startswith(MAGIC)
 
 
 def _parse(file: Path) -> _Name:
@@ -180,25 +208,25 @@ def confirmed(candidate: Rotated, logs: Mapping[str, Trace], join: bool) -> Rota
     has_live, is_dated = has_live_file(candidate), any(name.date for name in names)
     if len(logs) == len(paths) and any("span.id" in log for log in logs.values()):
         return None  # files of spans are merged anyway
-    if any(b"\0" in head[:1000] and not head.startswith(MAGIC) for head in map(head_of, candidate.files.values())):
+    if any(map(_is_foreign_binary, candidate.files.values())):
         return None
     if not (has_live or (join and is_dated) or all(name.stands_alone for name in names)):
         return None
     ranges = {path: times for path in paths if path in logs and (times := _dated_range(logs[path]))}
     is_timed = len(ranges) == len(logs) > 1
-    if is_timed and not _follow_each_other(list(ranges.values())):
+    if is_timed and not follow_each_other(list(ranges.values())):
         older = paths[:-1] if has_live else paths  # Log4j gives the highest number to the newest file
         paths = [*reversed(older), *paths[len(older) :]]
-        if is_dated or not _follow_each_other([ranges[path] for path in paths if path in ranges]):
+        if is_dated or not follow_each_other([ranges[path] for path in paths if path in ranges]):
             return None
     ordered = [logs[path] for path in paths if path in logs]
-    if any(_starts_again(before, after) for before, after in pairwise(ordered)):
+    if any(starts_again(before, after) for before, after in pairwise(map(counters_of, ordered))):
         return None
     shares_process = any(first_seqs(before).keys() & first_seqs(after).keys() for before, after in pairwise(ordered))
     by_times = is_timed and (is_dated or paths == list(candidate.files))
     if not (has_live or by_times or (shares_process and (join or is_timed)) or (join and is_dated)):
         return None
-    is_doubtful = not (join or has_live) and _has_long_pause([ranges[path] for path in paths if path in ranges])
+    is_doubtful = not (join or has_live) and has_long_pause([ranges[path] for path in paths if path in ranges])
     files, may_be_nodes = {path: candidate.files[path] for path in paths}, not (has_live or is_dated or shares_process)
     return replace(candidate, files=files, is_doubtful=is_doubtful, may_be_nodes=may_be_nodes)
 
@@ -210,7 +238,7 @@ def continued(files: Mapping[str, Path], logs: Mapping[str, Trace]) -> Iterator[
     of_servers = {format.name for format in FORMATS if format.scattered}
     by_server = defaultdict(list)
     for path, log in logs.items():
-        readers = {account.reader for account in log.accounts}
+        readers = readers_of(log)
         if len(readers) != 1 or not readers <= of_servers:
             continue
         names = list(first_seqs(log))
@@ -222,36 +250,50 @@ def continued(files: Mapping[str, Path], logs: Mapping[str, Trace]) -> Iterator[
             yield Rotated(files[parts[-1][1]], ordered, evidence="they name the same server and follow each other")
 
 
+def find_by_content(known: Mapping[str, Rotated], logs: Mapping[str, Trace], *, join: bool) -> Iterator[Rotated]:
+    """Yields the files that are one log, whatever their names.
+
+    known: the files of each of the `logs`, which may be just one.
+    join: whether the user says that they are one run.
+    """
+    members = members_of(logs)
+    starts = np.array([member.times[0] for member in members])
+    ends = np.array([member.times[1] for member in members])
+
+    def continues(before: Member, after: Member) -> bool:
+        is_proven = (join and keeps_order(before, after)) or is_one_log(before, after)
+        if not is_proven and keeps_order(before, after):
+            spanning = np.flatnonzero((starts < before.times[1]) & (ends > after.times[0]))
+            is_proven = any(_is_in_both_runs(members[number], before, after) for number in spanning)
+        return is_proven and _can_append(known[before.path], known[after.path])
+
+    for series in find_series(members, lambda member: (readers_of(member.log), declared_run(member))):
+        for stretch in split_series(series, continues):
+            parts = [known[member.path] for member in stretch]
+            files = {path: file for part in parts for path, file in part.files.items()}
+            missing = [number for part in parts for number in part.missing]
+            yield Rotated(parts[-1].live, files, missing, evidence="their events continue each other")
+
+
+def _is_in_both_runs(peer: Member, before: Member, after: Member) -> bool:
+    """Whether a peer's log belongs with both files. A server is no peer of its clients, and may outlive a test."""
+    if peer.processes & (before.processes | after.processes):
+        return False
+    if readers_of(peer.log) != readers_of(before.log) or ("f" in peer.log) != ("f" in before.log):
+        return False
+    return all(len(group_into_runs([peer.log, one.log], mapped=is_mapped(peer.log))) == 1 for one in (before, after))
+
+
+def _can_append(*logs: Rotated) -> bool:
+    """Whether files mean the same when they are put together. Tables with different headers would not."""
+    parts = [file for log in logs for file in log.files.values()]
+    if not all(part.is_file() for part in parts) or any(map(_is_foreign_binary, parts)):
+        return False
+    heads = [head_of(part) for part in parts]
+    headers = {match[0].rstrip() for head in heads if (match := re.match(HEADER, head))}
+    return len(headers) < 2 and len({head.startswith(MAGIC) for head in heads}) == 1
+
+
 def _dated_range(log: Trace) -> tuple[int, int] | None:
     """Times without a date or a year cannot be compared between files."""
     return None if any(facts_of(phrase).get("period_ns") for phrase in log.inferred) else time_range(log)
-
-
-def _follow_each_other(ranges: Sequence[tuple[int, int]]) -> bool:
-    """Whether each file goes on after the one before. A call may begin in one file and be logged in the next."""
-    return all(
-        next_end >= end and 2 * (end - next_start) <= end - start
-        for (start, end), (next_start, next_end) in pairwise(ranges)
-    )
-
-
-def _starts_again(before: Trace, after: Trace) -> bool:
-    """Whether a recorded `index`, `seq` or vector clock goes back, as it does at the start of another run."""
-    indexes = [None if has_line_order(log) else log.get("index") for log in (before, after)]
-    if indexes[0] is not None and indexes[1] is not None and len(before) and len(after):
-        return bool(indexes[1].values.min() <= indexes[0].values.min())
-    firsts = _first_counts(before)
-    return any(number <= firsts.get(name, -1) for name, number in _first_counts(after).items())
-
-
-def _first_counts(log: Trace) -> dict[str, int]:
-    """Returns how far each process has counted at its first event: by its vector clock, or else by its `seq`."""
-    clocks = log.lists("vclock")
-    if clocks is None or not isinstance(clocks.items, Column) or not clocks.present.all():
-        return first_seqs(log) if log.numbered else {}
-    return first_seqs(replace(log, seq=np.diff(np.append(0, np.cumsum(clocks.items.values))[clocks.offsets])))
-
-
-def _has_long_pause(ranges: Sequence[tuple[int, int]]) -> bool:
-    longest = max((end - start for start, end in ranges), default=0)
-    return any(start - end > max(HOUR, 10 * longest) for (_, end), (start, _) in pairwise(ranges))

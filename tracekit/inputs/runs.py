@@ -22,7 +22,6 @@ from tracekit.inputs.readers import MISFITS
 from tracekit.inputs.reading import Reader, read_traces
 from tracekit.inputs.recognition import late_start
 from tracekit.inputs.settings import Settings
-from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.output import same_file
 from tracekit.trace.run import EXCERPT
 from tracekit.trace.trace import Trace
@@ -222,7 +221,7 @@ def _group(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]
         others = {log: files for log, files in logs.items() if log not in excerpts}
         return _group(others, join, merge_spans) + _group(excerpts, False, merge_spans)
     from tracekit.formats.tracing.span_files import merge_traced
-    from tracekit.inputs.grouping import group_into_runs, split_by_folder
+    from tracekit.inputs.grouping import group_by_period, is_mapped, split_by_folder
 
     merged = merge_traced(list(logs), always=bool(join) or merge_spans)
     consumed = tuple(file for log in logs if log not in merged for file in logs[log])
@@ -231,15 +230,8 @@ def _group(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]
         return [logs]
     groups = []
     for part in split_by_folder({log: files[0] for log, files in logs.items()}):
-        groups += group_into_runs(part, mapped=any(map(_is_mapped, part)))
+        groups += group_by_period(part, mapped=any(map(is_mapped, part)))
     return [{log: logs[log] for log in group} for group in groups]
-
-
-def _is_mapped(log: Trace) -> bool:
-    from tracekit.mappings.shipped import FORMATS
-
-    shipped = {format.name for format in FORMATS}
-    return any(one.reader in (DRAFTED, *shipped) or one.reader.endswith(".toml") for one in log.accounts)
 
 
 def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
@@ -265,7 +257,7 @@ def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
 def _add_run(inputs: Inputs, logs: Origins, config: Config, guesses: tuple[str, ...]) -> None:
     files = _files_of(logs)
     try:
-        run = as_run(logs, config)
+        run = as_run(logs, config, is_asked=bool(config.settings(*files).join))
     except TracekitError as error:
         inputs.errors[files[0] if files else ""] = error
     else:
@@ -276,13 +268,13 @@ def _files_of(logs: Origins) -> tuple[str, ...]:
     return tuple(dict.fromkeys(file for some in logs.values() for file in some))
 
 
-def as_run(logs: Origins, config: Config) -> Trace:
-    """Joins the logs of one run, and applies what the user declares about it."""
+def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
+    """Joins the logs of one run, and applies what the user declares about it. is_asked: see `join_as_asked`."""
     files = _files_of(logs)
     settings = config.settings(*files)
     # Joining looks again for absent processes and late starts, so this must be declared after it.
     complete = settings.complete and all(config.settings(file).complete for file in files)
-    run = join_aligned(list(logs))
+    run = join_aligned(list(logs), is_asked=is_asked)
     if any(facts_of(phrase).get("unconfirmed") for phrase in run.inferred):
         from tracekit.mappings.drafts.choices import doubt_choices
 
@@ -290,14 +282,15 @@ def as_run(logs: Origins, config: Config) -> Trace:
     return settings.declare(run, complete)
 
 
-def join_aligned(logs: list[Trace]) -> Trace:
+def join_aligned(logs: list[Trace], *, is_asked: bool = False) -> Trace:
     """Joins the logs of one run on one time axis."""
     if len(logs) == 1:
         return logs[0]
     from tracekit.inputs.aligning import align  # a single file does not pay for these imports
-    from tracekit.trace.join import join
+    from tracekit.trace.join import join, join_as_asked
 
-    return join(align(logs))
+    aligned = align(logs)
+    return join_as_asked(aligned) if is_asked else join(aligned)
 
 
 def _suggest_drafts(errors: Mapping[str, TracekitError], files: Files) -> None:

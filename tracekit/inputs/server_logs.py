@@ -24,6 +24,8 @@ from tracekit.trace.trace import Trace
 SKIPPED = "this server log has no events to check, but it is still searched for the causes of violations"
 START = 1 << 20
 MAX_KEYS = 100
+MAX_COMPARED = 5
+WORD_WITH_DIGIT = rb"(?<![\w.:-])[A-Za-z_.:-]*+\d[\w.:-]*"
 REPLICATION = rb"(?i)replicat|\bappl(?:y|ies|ied|ying)\b"
 
 
@@ -57,6 +59,17 @@ def is_server_log(path: Path, logs: Collection[Trace]) -> bool:
     with suppress(TracekitError):
         return all(_only_messages(piece.data) for piece in Text(path).pieces())
     return False
+
+
+def written_like(known: Sequence[Path], files: Collection[Path]) -> list[Path]:
+    """Returns the files of which at least half the lines are in the known logs too, apart from numbers and hosts."""
+    usual = {line for log in known[:MAX_COMPARED] for line in _wordings(log)}
+    wordings = {file: _wordings(file) for file in files}
+    return [file for file, lines in wordings.items() if 2 * sum(map(usual.__contains__, lines)) >= len(lines) > 0]
+
+
+def _wordings(log: Path) -> list[bytes]:
+    return [re.sub(WORD_WITH_DIGIT, b"0", line) for line in start_of(log).splitlines() if line.strip()]
 
 
 def start_of(path: Path) -> bytes:

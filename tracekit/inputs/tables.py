@@ -19,16 +19,21 @@ from tracekit.base.statements import Assumed
 from tracekit.errors import TracekitError
 from tracekit.formats.text import head_of, joined_lines
 from tracekit.inputs.memory_files import MemoryPath, Origin
+from tracekit.trace.accounts import Account, Shape
 from tracekit.trace.arrow_types import plain, schema_spelling
-from tracekit.trace.guesses import Alternative, Guess, in_every_reading
+from tracekit.trace.guesses import ANY_FIELD, Alternative, Guess, in_every_reading
 from tracekit.trace.join import without_line_order
 from tracekit.trace.parquet import MAGIC, open_parquet, read_table
 from tracekit.trace.schema import FIELD, REQUIRED
 from tracekit.trace.trace import Trace
 
 NEVER_RECORDINGS = {".html", ".md", ".png", ".py", ".pyc", ".sarif", ".sh", ".svg", ".toml", ".xml", ".yaml", ".yml"}
-PART = re.compile(r"(?:part-\d+.*|part\.\d+|data_\d+|[\da-f]{32}-\d+)\.parquet")
-"""Matches the names that Spark, Dask, DuckDB and Arrow give to the parts of a table."""
+PART = re.compile(
+    r"(?:part-\d+.*|part\.\d+|data_\d+|[\da-f]{32}-\d+)\.parquet"  # Spark, Dask, DuckDB, Arrow
+    r"|(?:(?:\d+_)?[\da-f]{32}_\d{6}(?:_\d{6})?|\d+_\d{6}_\d{6})(?:-\d+)?\.parquet"  # Ray
+    r"|0\d{5}_\d+(?:_copy_\d+)?(?:\.parquet)?"  # Hive
+)
+"""Matches the names that programs give to the parts of a table."""
 PARTITION = re.compile(r"([^=]+)=(.*)")
 NO_VALUE = ("__HIVE_DEFAULT_PARTITION__", "NULL")
 SHARED_ORDER = ("index", "time_ns", "time", "timestamp", "ts")
@@ -72,9 +77,31 @@ def _parts(folder: Path, partitioned: bool) -> Iterator[Path | None]:
     for entry in sorted(folder.iterdir(), key=lambda entry: natural_order(entry.name)):
         if entry.is_dir() and PARTITION.fullmatch(entry.name) and not entry.is_symlink():
             yield from _parts(entry, partitioned=True)
-        elif not entry.name.startswith((".", "_")):
-            is_part = PART.fullmatch(entry.name) or (partitioned and entry.suffix == ".parquet")
-            yield entry if is_part and entry.is_file() else None
+        elif not _is_beside_table(entry):
+            yield entry if _is_part(entry, partitioned) else None
+
+
+def _is_beside_table(entry: Path) -> bool:
+    return entry.name.upper().startswith((".", "_", "README", "LICENSE")) or entry.suffix in NEVER_RECORDINGS
+
+
+def _is_part(entry: Path, partitioned: bool) -> bool:
+    if entry.suffix == ".parquet":
+        return bool(partitioned or PART.fullmatch(entry.name)) and entry.is_file()
+    # Hive's files have no extension, whatever their format.
+    return bool(PART.fullmatch(entry.name)) and entry.is_file() and head_of(entry).startswith(MAGIC)
+
+
+def with_missing_parts(trace: Trace, path: Path) -> Trace:
+    """Accounts for what a Spark job has not written yet, given its folder or one of its parts."""
+    folder = path.parent if path.name.startswith("part-") else path
+    if not folder.is_dir() or not (folder / "_temporary").is_dir() or (folder / "_SUCCESS").exists():
+        return trace
+    what = "parts may be missing: the job that writes this table has not written _SUCCESS"
+    account = Account(
+        folder.name, "an unfinished table", "folder", 1, 0, 0, (Shape(what, "_temporary", 1, (ANY_FIELD,)),)
+    )
+    return in_every_reading(lambda one: replace(one, accounts=(*one.accounts, account)), trace)
 
 
 def natural_order(name: str) -> list[str | int]:

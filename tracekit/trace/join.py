@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import fields, replace
-from functools import reduce
+from functools import partial, reduce
 from itertools import combinations, pairwise
 from operator import add
 from pathlib import Path
@@ -91,14 +92,49 @@ def join(traces: Sequence[Trace]) -> Trace:
     TracekitError: TK207 if the vector clocks are too large, TK208 if a process is in two unrelated logs, TK209 if the
         logs declare different runs.
     """
+    return _join(traces, is_asked=False)
+
+
+def join_as_asked(traces: Sequence[Trace]) -> Trace:
+    """Does what `join` does for logs that the user says are one run.
+
+    They may name different systems, and times order a process's events if its logs record no `seq`.
+    """
+    return _join(traces, is_asked=True)
+
+
+def _join(traces: Sequence[Trace], *, is_asked: bool) -> Trace:
     if len(traces) == 1:
         return traces[0]
+    join_again = partial(_join, is_asked=is_asked)
     if combine := next((trace.fragment.combine for trace in traces if trace.fragment), None):
         fragments = [trace for trace in traces if trace.fragment and trace.fragment.combine is combine]
-        return join(combine(fragments, [trace for trace in traces if trace not in fragments]))
-    guesses = joint_guesses(traces, join)
+        return join_again(combine(fragments, [trace for trace in traces if trace not in fragments]))
+    guesses = joint_guesses(traces, join_again)
     _refuse_spans(traces)
-    _require_continuation(traces)
+    shared = shared_without_seq(traces) if is_asked else []
+    _require_continuation(traces, set(shared))
+    run = _concatenate_logs(_with_one_system(traces) if is_asked else traces, guesses)
+    if shared:
+        from tracekit.trace.interleaving import number_by_time
+
+        return number_by_time(run, traces, shared)
+    return run
+
+
+def shared_without_seq(traces: Sequence[Trace]) -> list[str]:
+    """Returns the processes that are in several logs, none of which records `seq`."""
+    logs = Counter(name for trace in traces for name in first_seqs(trace))
+    numbered = {name for trace in traces if trace.numbered for name in first_seqs(trace)}
+    return [name for name, number in logs.items() if number > 1 and name not in numbered]
+
+
+def _with_one_system(traces: Sequence[Trace]) -> list[Trace]:
+    system = " and ".join(dict.fromkeys(trace.run.system for trace in traces if trace.run.system))
+    return [replace(trace, run=replace(trace.run, system=system or None)) for trace in traces]
+
+
+def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Trace:
     traces = _disambiguate_sources(_without_own_index(traces))
     here = [name for trace in traces for name in first_seqs(trace)]
     components = dict.fromkeys(name for trace in traces for name in trace.processes[: trace.components])
@@ -217,7 +253,7 @@ def _paths(traces: Iterable[Trace]) -> str:
     return ", ".join(trace.path or "a trace" for trace in traces)
 
 
-def _require_continuation(traces: Sequence[Trace]) -> None:
+def _require_continuation(traces: Sequence[Trace], exempt: set[str]) -> None:
     """Requires a process's logs to continue each other, as rotated logs do. Otherwise two processes share a name."""
     spans: dict[str, list[tuple[int, int, Trace]]] = {}
     for trace in traces:
@@ -226,8 +262,15 @@ def _require_continuation(traces: Sequence[Trace]) -> None:
         for name, first in first_seqs(trace).items():
             spans.setdefault(name, []).append((first, int(last[trace.process_code(name)]), trace))
     for name, parts in spans.items():
+        if name in exempt:
+            continue
         parts.sort(key=lambda part: part[:2])
         for (_, end, before), (start, _, after) in pairwise(parts):
+            if start <= end and not (before.numbered or after.numbered):
+                raise TracekitError(
+                    "TK208", f"process {name} is in two logs", at=_paths((before, after)),
+                    help="add --join if one continues the other, or put each run in its own folder",
+                )  # fmt: skip
             gap = start != end + 1 and not before.set_aside.count
             if start <= end or gap:
                 raise TracekitError(

@@ -36,15 +36,16 @@ from tracekit.formats.text import head_of
 from tracekit.inputs.config import Config
 from tracekit.inputs.in_pieces.kept_lines import read_sifted
 from tracekit.inputs.paths import Files
-from tracekit.inputs.readers import is_mapping
+from tracekit.inputs.readers import file_names_of, is_mapping, with_file_names
 from tracekit.inputs.reading import Reader, existing
 from tracekit.inputs.recognition import INFER, NATIVE
 from tracekit.inputs.rotation import JoinedPath
 from tracekit.inputs.runs import Inputs, read_runs
 from tracekit.inputs.settings import Settings
-from tracekit.inputs.tables import is_trace
+from tracekit.inputs.tables import is_trace, with_missing_parts
 from tracekit.trace.columns import Column
 from tracekit.trace.guesses import guesses_among
+from tracekit.trace.join import shared_without_seq
 from tracekit.trace.memory import BASE, too_large
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.trace import Trace
@@ -153,12 +154,13 @@ class LargeInput:
     def _read_sample(self, read: Reader, file: Path, formats: Sequence[str]) -> list[Trace]:
         """A `Reader`. A file that cannot be read in pieces is read whole, if the lines that matter fit."""
         key = str(file), tuple(formats)
-        if key not in self._outcomes or isinstance(file, JoinedPath):
+        if key not in self._outcomes or isinstance(file, JoinedPath) or any(map(file_names_of, formats)):
             self._survey([(file, formats)])
         log = self._outcomes[key]
         if isinstance(log, Log):
             self.logs.append(log)
-            return [with_columns(log.sample, **{LOG: Column(np.full(len(log.sample), len(self.logs) - 1))})]
+            sample = with_missing_parts(log.sample, file)
+            return [with_columns(sample, **{LOG: Column(np.full(len(log.sample), len(self.logs) - 1))})]
         if log.kind is not ErrorKind.NOT_IN_PIECES:
             raise log
         needed, memory = sum(file_bytes(one, 0).loaded for one in files_of(file) or [file]), self.place.engine.memory
@@ -207,6 +209,7 @@ class LargeInput:
         assert numbers is not None, "it is a sample"
         logs = [self.logs[number] for number in dict.fromkeys(numbers.values.tolist())]
         _refuse_moved_times(sample, logs)
+        _refuse_shared_processes(sample, logs)
         run = LargeRun.of(sample, logs)
         rows = self._piece_rows(analysis_bytes(run.outline.sample, run.weights) / max(1, run.events))
         return analyze_in_parts(run, settings, options, Sizes(rows, self.horizon), self.place)
@@ -279,6 +282,16 @@ def _refuse_moved_times(sample: Trace, logs: Sequence[Log]) -> None:
         raise error
 
 
+def _refuse_shared_processes(sample: Trace, logs: Sequence[Log]) -> None:
+    """Joining has ordered such events only in the sample."""
+    if shared := shared_without_seq([log.sample for log in logs]):
+        error = too_large(
+            sample.path or "the run", f"logs that must be merged by time, since {shared[0]} is in several"
+        )
+        error.help = "record `seq`, or merge the logs into one file"
+        raise error
+
+
 # Workers have another current folder.
 
 
@@ -287,7 +300,7 @@ def _stated(formats: Sequence[str]) -> list[str]:
 
 
 def _absolute(format: str) -> str:
-    return str(Path(format).absolute()) if is_mapping(format) else format
+    return with_file_names(str(Path(format).absolute()), file_names_of(format)) if is_mapping(format) else format
 
 
 def _files_everywhere(files: Files) -> Files:

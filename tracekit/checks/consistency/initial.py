@@ -24,6 +24,9 @@ from tracekit.checks.consistency.subhistories import Subhistories, first_update_
 from tracekit.history.models import ABSENT, Choice
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 
+AS_FIRST_READ = "as first read"
+"""How the evidence begins of every guess that an object did not start empty."""
+
 
 @immutable
 class FirstReads:
@@ -90,7 +93,7 @@ def assumed_empty(choice: Choice) -> tuple[Guess, ...]:
 
 def inferred(choice: Choice, value: str | None) -> Guess:
     """The guess that all keys began with a value that the run never writes. None: each key began with its own."""
-    evidence = "as first read; the run never writes " + ("it" if value else "them")
+    evidence = f"{AS_FIRST_READ}; the run never writes " + ("it" if value else "them")
     chosen = f"initial value: {value}" if value else "initial values: one for each key"
     return Guess(Assumed.INITIAL_VALUE, chosen, evidence, choice.option(initial=value or "any"))
 
@@ -107,7 +110,7 @@ def doubtful(choice: Choice, objects: str, value: str | None, written: bool = Fa
         f"the initial value is {empty}", evidence, choice.option(initial=empty), options={"model": model}
     )
     chosen = f"initial value of {objects}: {value or 'any value'}"
-    return Guess(Assumed.INITIAL_VALUE, chosen, "as first read", choice.option(initial=value or "any"), [other])
+    return Guess(Assumed.INITIAL_VALUE, chosen, AS_FIRST_READ, choice.option(initial=value or "any"), [other])
 
 
 def empty_or_first_read(choice: Choice, objects: str, values: Sequence[str]) -> Guess:

@@ -46,7 +46,7 @@ def choose_format(path: Path, formats: Sequence[str], start: bytes, *, can_open:
     choice = choose_reader(path if can_open else sample, head, format, sample=sample)
     if choice.draft:
         return {"name": "", "draft": choice.draft}
-    return {"name": str(choice.name)}
+    return {"name": choice.name}
 
 
 def _require_plain_text(path: Path, formats: Sequence[str], start: bytes) -> None:

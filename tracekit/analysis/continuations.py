@@ -1,0 +1,143 @@
+"""Tries runs joined that follow each other in time, unless each passes from the empty initial state.
+
+Checked alone, the second file of a log would take a stale read for its initial value::
+
+    alone               joined          the result
+    holds or unknown    holds           They are one run, which holds.
+    holds or unknown    anything else   The later file is UNKNOWN, since it may as well be another test.
+    violated            holds           The same.
+    violated            anything else   The violation stands.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import pairwise
+
+from tracekit.analysis.result import RunResult
+from tracekit.analysis.weighing import weigh_against
+from tracekit.base.statements import Assumed
+from tracekit.checks.consistency import ladder
+from tracekit.checks.consistency.initial import AS_FIRST_READ
+from tracekit.errors import TracekitError
+from tracekit.inputs.config import Config
+from tracekit.inputs.series import Member, declared_run, find_series, has_long_pause, members_of, split_series
+from tracekit.results import Verdict
+from tracekit.trace.guesses import Alternative, Guess, guesses_among
+from tracekit.trace.trace import Trace
+
+Checked = tuple[Sequence[str], RunResult | TracekitError]
+"""The files of a run, and its result."""
+EPOCHS = ("raft.term", "smr.index", "lock.token")
+"""Fields that grow throughout a run, and that another run counts anew."""
+MAX_RETRIED = 4
+"""If more stretches of a series than this are violated, it is taken for a set of tests, many of which fail."""
+
+
+def series_of_runs(runs: Mapping[Trace, Sequence[str]], config: Config) -> list[list[Member]]:
+    """Returns the series among the runs of which the user has not said whether they belong together."""
+    starts = Counter(paths[0] for paths in runs.values() if paths)
+    undecided = {
+        paths[0]: run
+        for run, paths in runs.items()
+        if paths and starts[paths[0]] == 1 and config.settings(*paths).join is None
+    }
+    all_series = find_series(members_of(undecided), declared_run)
+    return [stretch for series in all_series for stretch in split_series(series, _are_near)]
+
+
+def _are_near(before: Member, after: Member) -> bool:
+    """A long pause separates two files only if they are also in unrelated folders, as nightly tests are."""
+    if not has_long_pause([before.times, after.times]):
+        return True
+    return before.folder.is_relative_to(after.folder)
+
+
+@dataclass
+class Continuations:
+    """Revises the results of runs that were checked separately.
+
+    Attributes
+    ----------
+    checked: each run, by its first file. Runs that turn out to be one are replaced with that one.
+    check_joined: checks some files as one run. It returns None if that is not possible.
+    """
+
+    checked: dict[str, Checked]
+    config: Config
+    check_joined: Callable[[Sequence[str]], RunResult | None]
+
+    def settle(self, series: Sequence[Member]) -> None:
+        """Tries a series joined, and if that fails, each stretch from one independent run to the next."""
+        dependent = {after for before, after in pairwise(series) if self._may_depend_on(before, after)}
+        if not dependent:
+            return
+        whole = self._check(series)
+        stretches = list(split_series(series, lambda _, after: after in dependent))
+        if whole or len(stretches[0]) == len(series):
+            self._revise(series, dependent, whole)
+            return
+        if sum(map(self._is_violated, stretches)) > MAX_RETRIED:
+            stretches = [stretch for stretch in stretches if not all(self._is_violated([one]) for one in stretch[1:])]
+        for stretch in stretches:
+            joined = self._check(stretch)
+            if joined and stretch[0] is not series[0] and self._assumes_initial_value(stretch[0], joined):
+                joined = whole  # The value may come from a still earlier file.
+            self._revise(stretch, dependent, joined)
+
+    def _may_depend_on(self, before: Member, after: Member) -> bool:
+        result = self.checked[after.path][1]
+        if isinstance(result, TracekitError):
+            return False
+        if result.verdict is not Verdict.HOLDS or self._assumes_initial_value(after, result):
+            return True
+        return any(_goes_on(before.log, after.log, field) for field in EPOCHS)
+
+    def _assumes_initial_value(self, member: Member, result: RunResult) -> bool:
+        model = self.config.settings(member.path).model or member.log.run.model
+        if "initial=any" in str(model):
+            return True
+        guesses = (guess for guess in guesses_among(result.rests_on) if guess.code == Assumed.INITIAL_VALUE)
+        return any(guess.evidence.startswith(AS_FIRST_READ) for guess in guesses)
+
+    def _is_violated(self, members: Sequence[Member]) -> bool:
+        results = (self.checked[member.path][1] for member in members)
+        return any(isinstance(result, RunResult) and result.verdict is Verdict.VIOLATED for result in results)
+
+    def _files(self, members: Sequence[Member]) -> list[str]:
+        return [path for member in members for path in self.checked[member.path][0]]
+
+    def _check(self, members: Sequence[Member]) -> RunResult | None:
+        return self.check_joined(self._files(members))
+
+    def _revise(self, members: Sequence[Member], dependent: set[Member], joined: RunResult | None) -> None:
+        if joined and not self._is_violated(members):
+            guess = Guess(Assumed.READER, "the files are one run", "they share processes and follow in time", "--join")
+            self.checked[members[0].path] = self._files(members), replace(joined, rests_on=(*joined.rests_on, guess))
+            for member in members[1:]:
+                del self.checked[member.path]
+            return
+        for before, after in pairwise(members):
+            paths, result = self.checked[after.path]
+            if after in dependent and isinstance(result, RunResult) and (joined or not self._is_violated([after])):
+                self.checked[after.path] = paths, _doubt(result, before, joined)
+
+
+def _goes_on(before: Trace, after: Trace, field: str) -> bool:
+    """Whether a field has grown in one log, and is no lower in the next."""
+    columns = [log.get(field) for log in (before, after)]
+    numbers = [column.values[column.present] for column in columns if column is not None and column.texts is None]
+    if len(numbers) < 2 or not all(map(len, numbers)):
+        return False
+    earlier, later = numbers
+    return bool(earlier.min() < earlier.max() <= later.min())
+
+
+def _doubt(result: RunResult, before: Member, joined: RunResult | None) -> RunResult:
+    evidence = f"it shares processes with {before.path} and follows it in time"
+    other = Alternative("they are one run", evidence, "--join")
+    guess = Guess(Assumed.READER, "this log is a separate run", "assumed", "--separate", [other])
+    checks = weigh_against(result.checks, None if joined is None else joined.checks, guess)
+    return replace(result, checks=tuple(checks), rests_on=(*result.rests_on, guess), ladder=ladder.summary(checks))
