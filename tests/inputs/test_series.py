@@ -163,6 +163,17 @@ def test_a_violation_that_an_earlier_file_explains_is_unknown() -> None:
     assert code == 3 and "If they are one run, it holds" in output
 
 
+def test_clients_may_have_new_names_after_a_restart() -> None:
+    back_to_back(CORRECT, "cy read x 1, di read x 1", "cy read x 1, di read x 1")
+    assert run("analyze .")[0] == 3
+
+
+def test_shuffled_parts_are_tried_joined() -> None:
+    rows = history("ann write x 1, ann write x 2, ann read x 1, ann write y 1, ann read y 1")
+    save({"part-00000.json": jsonl(rows[:2] + rows[4:6]), "part-00001.json": jsonl(rows[2:4] + rows[6:])})
+    assert run("analyze .")[0] == 3
+
+
 def test_terms_that_go_on_are_tried_joined() -> None:
     leaders = [("n1", 1), ("n2", 2), ("n1", 2), ("n2", 3)]
     rows = [

@@ -11,10 +11,12 @@ Checked alone, the second file of a log would take a stale read for its initial 
 
 from __future__ import annotations
 
-from collections import Counter
+import re
+from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
+from pathlib import Path
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.weighing import weigh_against
@@ -44,8 +46,21 @@ def series_of_runs(runs: Mapping[Trace, Sequence[str]], config: Config) -> list[
         for run, paths in runs.items()
         if paths and starts[paths[0]] == 1 and config.settings(*paths).join is None
     }
-    all_series = find_series(members_of(undecided), declared_run)
-    return [stretch for series in all_series for stretch in split_series(series, _are_near)]
+    tables = defaultdict(list)
+    others = []
+    for member in members_of(undecided):
+        if _is_part(member):
+            tables[member.folder].append(member)
+        else:
+            others.append(member)
+    all_series = find_series(others, declared_run, new_clients=True)
+    stretches = [stretch for series in all_series for stretch in split_series(series, _are_near)]
+    return [*stretches, *(parts for parts in tables.values() if len(parts) > 1)]
+
+
+def _is_part(member: Member) -> bool:
+    """Spark deals the rows of a table out to its parts in any order, so their times need not follow each other."""
+    return bool(re.match(r"part-\d{5}", Path(member.path).name))
 
 
 def _are_near(before: Member, after: Member) -> bool:
@@ -72,6 +87,7 @@ class Continuations:
     def settle(self, series: Sequence[Member]) -> None:
         """Tries a series joined, and if that fails, each stretch from one independent run to the next."""
         dependent = {after for before, after in pairwise(series) if self._may_depend_on(before, after)}
+        dependent |= set(filter(_is_part, series))
         if not dependent:
             return
         whole = self._check(series)
@@ -91,6 +107,8 @@ class Continuations:
         result = self.checked[after.path][1]
         if isinstance(result, TracekitError):
             return False
+        if result.verdict is Verdict.UNKNOWN and any("--join" in step for one in result.required for step in one.tried):
+            return False  # It has been tried joined already.
         if result.verdict is not Verdict.HOLDS or self._assumes_initial_value(after, result):
             return True
         return any(_goes_on(before.log, after.log, field) for field in EPOCHS)
@@ -114,12 +132,12 @@ class Continuations:
 
     def _revise(self, members: Sequence[Member], dependent: set[Member], joined: RunResult | None) -> None:
         if joined and not self._is_violated(members):
-            guess = Guess(Assumed.READER, "the files are one run", "they share processes and follow in time", "--join")
+            guess = Guess(Assumed.READER, "the files are one run", "their events fit together", "--join")
             self.checked[members[0].path] = self._files(members), replace(joined, rests_on=(*joined.rests_on, guess))
             for member in members[1:]:
                 del self.checked[member.path]
             return
-        for before, after in pairwise(members):
+        for before, after in pairwise([members[-1], *members]):  # Only a table's first part can be dependent.
             paths, result = self.checked[after.path]
             if after in dependent and isinstance(result, RunResult) and (joined or not self._is_violated([after])):
                 self.checked[after.path] = paths, _doubt(result, before, joined)
@@ -136,7 +154,9 @@ def _goes_on(before: Trace, after: Trace, field: str) -> bool:
 
 
 def _doubt(result: RunResult, before: Member, joined: RunResult | None) -> RunResult:
-    evidence = f"it shares processes with {before.path} and follows it in time"
+    evidence = f"it follows {before.path} in time, and may depend on what happened there"
+    if _is_part(before):
+        evidence = f"it is named like a part of the same table as {before.path}"
     other = Alternative("they are one run", evidence, "--join")
     guess = Guess(Assumed.READER, "this log is a separate run", "assumed", "--separate", [other])
     checks = weigh_against(result.checks, None if joined is None else joined.checks, guess)

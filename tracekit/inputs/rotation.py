@@ -177,11 +177,17 @@ def _parse(file: Path) -> _Name:
     return _Name(file.parent / name)
 
 
+def _parse_all(files: Mapping[str, Path]) -> dict[str, _Name]:
+    """Beside ``10.0.0.1.log.1``, the file ``10.0.0.1.log`` is the live one, although it has a number."""
+    names = {path: _parse(file) for path, file in files.items()}
+    live = {name.live for name in names.values()}
+    return {path: _Name(file) if file in live else names[path] for path, file in files.items()}
+
+
 def named_alike(files: Mapping[str, Path]) -> Iterator[Rotated]:
     """Yields the sets of files whose names are those of a rotated log, in the order that the names suggest."""
     sets: dict[Path, dict[str, _Name]] = defaultdict(dict)
-    for path, file in files.items():
-        name = _parse(file)
+    for path, name in _parse_all(files).items():
         sets[name.live][path] = name
     for live, names in sets.items():
         ages = {
@@ -195,7 +201,7 @@ def named_alike(files: Mapping[str, Path]) -> Iterator[Rotated]:
 
 def has_live_file(candidate: Rotated) -> bool:
     """Whether the file that was still being written is among them."""
-    return any(name.number is None and not name.date for name in map(_parse, candidate.files.values()))
+    return any(name.number is None and not name.date for name in _parse_all(candidate.files).values())
 
 
 def confirmed(candidate: Rotated, logs: Mapping[str, Trace], join: bool) -> Rotated | None:
@@ -204,7 +210,7 @@ def confirmed(candidate: Rotated, logs: Mapping[str, Trace], join: bool) -> Rota
     logs: the files that could be read by themselves.
     join: whether the user says that they are one run.
     """
-    paths, names = list(candidate.files), [*map(_parse, candidate.files.values())]
+    paths, names = list(candidate.files), [*_parse_all(candidate.files).values()]
     has_live, is_dated = has_live_file(candidate), any(name.date for name in names)
     if len(logs) == len(paths) and any("span.id" in log for log in logs.values()):
         return None  # files of spans are merged anyway

@@ -289,8 +289,9 @@ def join_aligned(logs: list[Trace], *, is_asked: bool = False) -> Trace:
     from tracekit.inputs.aligning import align  # a single file does not pay for these imports
     from tracekit.trace.join import join, join_as_asked
 
-    aligned = align(logs)
-    return join_as_asked(aligned) if is_asked else join(aligned)
+    if is_asked:
+        return join_as_asked(align(logs))
+    return join(align(logs))
 
 
 def _suggest_drafts(errors: Mapping[str, TracekitError], files: Files) -> None:

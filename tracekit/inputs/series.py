@@ -68,19 +68,26 @@ class _Series:
         """The middle of the last log. The next one cannot start earlier."""
         return sum(self.members[-1].times) // 2
 
-    def accepts(self, member: Member) -> bool:
+    def accepts(self, member: Member, new_clients: bool) -> bool:
         """Whether a log can come next."""
         last = self.members[-1]
-        if self.processes.isdisjoint(member.processes):
+        if self.processes.isdisjoint(member.processes) and not (new_clients and _may_be_restart(last, member)):
             return False
         if last.times == member.times or not follow_each_other([last.times, member.times]):
             return False
         return not starts_again(last.counters, member.counters)
 
-    def likeness(self, member: Member) -> tuple[int, int]:
+    def likeness(self, member: Member) -> tuple[bool, int, int]:
         """Ranks the series that accept a log. Names only break ties."""
         last = self.members[-1]
-        return len(commonprefix([last.path, member.path])), last.times[1]  # noqa: RUF071 (names count too)
+        common = commonprefix([last.path, member.path])  # noqa: RUF071 (the start of a name counts too)
+        return not self.processes.isdisjoint(member.processes), len(common), last.times[1]
+
+
+def _may_be_restart(before: Member, after: Member) -> bool:
+    """Clients may have new names after a restart."""
+    are_histories = "f" in before.log and "f" in after.log
+    return are_histories and 0 <= after.times[0] - before.times[1] < HOUR and before.folder == after.folder
 
 
 def members_of(logs: Mapping[str, Trace]) -> list[Member]:
@@ -107,13 +114,18 @@ def _with_plain_clients(log: Trace) -> Trace:
     return log
 
 
-def find_series(members: Sequence[Member], kind_of: Callable[[Member], Hashable]) -> list[list[Member]]:
-    """Returns each series of two or more of `members_of`. The logs of a series are of one kind."""
+def find_series(
+    members: Sequence[Member], kind_of: Callable[[Member], Hashable], *, new_clients: bool = False
+) -> list[list[Member]]:
+    """Returns each series of two or more of `members_of`. The logs of a series are of one kind.
+
+    new_clients: whether a history may follow another in its folder without sharing a process.
+    """
     by_kind: dict[Hashable, list[_Series]] = defaultdict(list)
     for member in members:
         begun = by_kind[kind_of(member)]
         ended = bisect_right(begun, member.times[0], key=_Series.middle)
-        fitting = [k for k in range(max(0, ended - MAX_CANDIDATES), ended) if begun[k].accepts(member)]
+        fitting = [k for k in range(max(0, ended - MAX_CANDIDATES), ended) if begun[k].accepts(member, new_clients)]
         series = _Series([], set())
         if fitting:
             series = begun.pop(max(fitting, key=lambda k: begun[k].likeness(member)))
