@@ -202,7 +202,8 @@ class Servers:
         server = found.under(self.rules.reading)
         unnamed = list(self._unnamed_pieces(server))
         for number, rows in enumerate(unnamed, 1):
-            line, name = int(self.table.lines[rows.start]), authors.name_of_file(self.path)
+            line = int(self.table.lines[rows.start])
+            name = self.mapping.layout.file_names.get(self.path.name) or authors.name_of_file(self.path)
             caption = next((text for at, text in reversed(self.captions.items()) if at < line), name)
             name = caption if caption not in names and (caption != name or len(unnamed) == 1) else f"{caption}#{number}"
             server[rows], names = len(names), [*names, name]
