@@ -249,6 +249,21 @@ def test_folders_with_the_same_processes_stay_separate_runs(layout: str) -> None
     assert "2 runs: 2 hold" in run("analyze . --from m.toml")[1]
 
 
+def test_unnamed_servers_in_folders_are_different_servers() -> None:
+    line = "2027-02-11T05:00:1{}.000+0000 I REPL     [exec-1] election succeeded, assuming primary role in term 1\n"
+    save({f"n{k}/db.log": line.format(k) for k in (1, 2)})
+    code, output = run("analyze .")
+    assert code == 1 and "n1/db and n2/db both led term 1" in output
+
+
+def test_many_failing_tests_are_not_all_checked_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    tried: list[Sequence[str]] = []
+    monkeypatch.setattr("tracekit.analysis.analyst.Analyst._check_joined", lambda *given: tried.append(given[-1]))
+    back_to_back(*[STALE] * 15)
+    assert "15 runs: 15 violated" in run("analyze .")[1]
+    assert list(map(len, tried)) == [2]
+
+
 def test_a_member_that_never_led_has_the_format_of_the_others() -> None:
     prefix = "2027-02-11T05:00:01.000+0000 I REPL     [exec-0]"
     lines = [f"election succeeded, assuming primary role in term {term}" for term in (1, 2)]

@@ -25,6 +25,7 @@ from tracekit.checks.consistency import ladder
 from tracekit.checks.consistency.initial import AS_FIRST_READ
 from tracekit.errors import TracekitError
 from tracekit.inputs.config import Config
+from tracekit.inputs.grouping import MAX_TRIED
 from tracekit.inputs.series import Member, declared_run, find_series, has_long_pause, members_of, split_series
 from tracekit.results import Verdict
 from tracekit.trace.guesses import Alternative, Guess, guesses_among
@@ -34,8 +35,6 @@ Checked = tuple[Sequence[str], RunResult | TracekitError]
 """The files of a run, and its result."""
 EPOCHS = ("raft.term", "smr.index", "lock.token")
 """Fields that grow throughout a run, and that another run counts anew."""
-MAX_RETRIED = 4
-"""If more stretches of a series than this are violated, it is taken for a set of tests, many of which fail."""
 
 
 def series_of_runs(runs: Mapping[Trace, Sequence[str]], config: Config) -> list[list[Member]]:
@@ -77,7 +76,7 @@ class Continuations:
     Attributes
     ----------
     checked: each run, by its first file. Runs that turn out to be one are replaced with that one.
-    check_joined: checks some files as one run. It returns None if that is not possible.
+    check_joined: checks some files as one run. It returns None if it cannot. A result is true only if it holds.
     """
 
     checked: dict[str, Checked]
@@ -86,32 +85,49 @@ class Continuations:
 
     def settle(self, series: Sequence[Member]) -> None:
         """Tries a series joined, and if that fails, each stretch from one independent run to the next."""
-        dependent = {after for before, after in pairwise(series) if self._may_depend_on(before, after)}
-        dependent |= set(filter(_is_part, series))
+        inheriting = {after for before, after in pairwise(series) if self._inherits(before, after)}
+        inheriting |= set(filter(_is_part, series))
+        failing = set(filter(self._fails, series[1:]))
+        if len(failing) > MAX_TRIED and not inheriting:
+            # They seem to be tests. If they are one log instead, its start is enough to show that.
+            first = min(map(series.index, failing))
+            if not self._check(series[max(0, first - MAX_TRIED) : first + 1]):
+                return
+            inheriting = failing
+        dependent = inheriting | failing
         if not dependent:
             return
-        whole = self._check(series)
         stretches = list(split_series(series, lambda _, after: after in dependent))
-        if whole or len(stretches[0]) == len(series):
+        is_one_stretch = len(stretches[0]) == len(series)
+        whole = self._check(series) if inheriting or is_one_stretch or len(series) <= MAX_TRIED else None
+        if whole or is_one_stretch:
             self._revise(series, dependent, whole)
             return
-        if sum(map(self._is_violated, stretches)) > MAX_RETRIED:
-            stretches = [stretch for stretch in stretches if not all(self._is_violated([one]) for one in stretch[1:])]
         for stretch in stretches:
             joined = self._check(stretch)
             if joined and stretch[0] is not series[0] and self._assumes_initial_value(stretch[0], joined):
                 joined = whole  # The value may come from a still earlier file.
             self._revise(stretch, dependent, joined)
 
-    def _may_depend_on(self, before: Member, after: Member) -> bool:
-        result = self.checked[after.path][1]
+    def _result_to_revise(self, member: Member) -> RunResult | None:
+        """Returns None for an error, and for a run that is UNKNOWN because it has been tried joined already."""
+        result = self.checked[member.path][1]
         if isinstance(result, TracekitError):
+            return None
+        return None if any("--join" in step for check in result.required for step in check.tried) else result
+
+    def _inherits(self, before: Member, after: Member) -> bool:
+        """Whether a run starts from a state that it has not made."""
+        result = self._result_to_revise(after)
+        if result is None:
             return False
-        if result.verdict is Verdict.UNKNOWN and any("--join" in step for one in result.required for step in one.tried):
-            return False  # It has been tried joined already.
-        if result.verdict is not Verdict.HOLDS or self._assumes_initial_value(after, result):
+        if self._assumes_initial_value(after, result):
             return True
         return any(_goes_on(before.log, after.log, field) for field in EPOCHS)
+
+    def _fails(self, member: Member) -> bool:
+        result = self._result_to_revise(member)
+        return result is not None and result.verdict is not Verdict.HOLDS
 
     def _assumes_initial_value(self, member: Member, result: RunResult) -> bool:
         model = self.config.settings(member.path).model or member.log.run.model

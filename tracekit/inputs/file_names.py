@@ -13,14 +13,37 @@ from pathlib import Path
 
 from tracekit.formats.rollovers import HOUR
 from tracekit.inputs.aligning import time_range
+from tracekit.inputs.near_traces import readers_of
+from tracekit.inputs.readers import is_mapping, mapping_in, with_file_names
 from tracekit.inputs.rotation import DATE, has_live_file, named_alike
 from tracekit.inputs.series import follow_each_other
-from tracekit.mappings.rows import stem
+from tracekit.mappings.rows import FILE, stem
+from tracekit.mappings.shipped import FOLDER, FORMATS
+from tracekit.trace.accounts import DRAFTED
+from tracekit.trace.join import first_seqs
 from tracekit.trace.trace import Trace
 
 EXTENSIONS = r"(?<=.)\.(?:log|txt|(?:std)?(?:out|err)|jsonl?|ndjson|[ct]sv|parquet|gz|zst|xz|bz2|lz4)(?![A-Za-z]).*"
 """Matches a usual extension, and whatever rotation or compression has added to it."""
 TIMESTAMP = rf"[._-]?(?:\d{{10,}}|{DATE})"
+
+
+def choose_renamings(logs: Mapping[Path, Trace], formats: Sequence[str], *, join: bool) -> dict[Path, str]:
+    """Returns the format with which to read each file again so that it gets one of the `distinct_names`."""
+    given = {}
+    for format in filter(is_mapping, formats):
+        mapping = mapping_in(format)
+        if any(source.target == "process" and FILE in source.paths for source in mapping.sources):
+            given[DRAFTED if mapping.drafted else mapping.name] = format
+    shipped = {format.name: str(FOLDER / f"{format.name}.toml") for format in FORMATS if format.scattered}
+    mappings = {}
+    for file, log in logs.items():
+        # A well-known server is called after its file only if no line names it.
+        candidates = given | shipped if list(first_seqs(log)) == [stem(file)] else given
+        if readers := readers_of(log) & candidates.keys():
+            mappings[file] = candidates[min(readers)]
+    names = distinct_names({file: logs[file] for file in mappings}, join=join)
+    return {file: with_file_names(mappings[file], {file.name: name}) for file, name in names.items()}
 
 
 def distinct_names(logs: Mapping[Path, Trace], *, join: bool) -> dict[Path, str]:

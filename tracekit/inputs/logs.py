@@ -14,7 +14,7 @@ from tracekit.base.words import listed
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.drafting import Drafted, draft_by_kind, draft_of, how_to_save, logs_in, without_servers
 from tracekit.inputs.near_traces import Outcome, is_better, needs_draft, readers_of
-from tracekit.inputs.readers import MISFITS, is_mapping, mapping_in, with_file_names
+from tracekit.inputs.readers import MISFITS
 from tracekit.inputs.reading import Reader, existing, read_span_files
 from tracekit.inputs.recognition import INFER
 from tracekit.inputs.sharing import share
@@ -28,7 +28,6 @@ from tracekit.trace.trace import Trace
 if TYPE_CHECKING:
     from tracekit.inputs.rotation import Rotated
     from tracekit.mappings.drafts.infer import Draft
-    from tracekit.mappings.mapping import MappingFile
 
 MAX_SHARED_BYTES = 4 << 20
 """Files up to this size may be read side by side. A larger one keeps all processors busy by itself."""
@@ -57,7 +56,8 @@ class Logs:
     named: Collection[str] = field(default_factory=set)
     about: Collection[str] = ()
     in_parallel: bool = False
-    _file_names: dict[Path, str] = field(default_factory=dict)
+    _renamings: dict[Path, str] = field(default_factory=dict)
+    """The mapping, `with_file_names`, for each file whose process has been renamed."""
 
     def read_all(self, files: Mapping[str, Path]) -> tuple[Origins, dict[str, TracekitError]]:
         """Returns the logs, and the errors by path. Raises TracekitError TK3xx for a wrong setting."""
@@ -70,8 +70,8 @@ class Logs:
         return logs, {paths[0]: error for paths, error in outcomes.items() if isinstance(error, TracekitError)}
 
     def _try(self, file: Path, formats: Sequence[str]) -> Outcome:
-        if name := self._file_names.get(file):
-            formats = [with_file_names(format, {file.name: name}) for format in formats]
+        if renaming := self._renamings.get(file):
+            formats = [renaming]
         try:
             return self.read(file, formats)
         except TracekitError as error:
@@ -178,17 +178,16 @@ class Logs:
 
     def _name_files(self, logs: Mapping[Path, Trace]) -> bool:
         """Chooses distinct names for the files that name their process. Returns whether any name has changed."""
-        mappings = [mapping_in(format) for format in self.formats if is_mapping(format)]
-        readers = {
-            DRAFTED if mapping.drafted else mapping.name for mapping in mappings if _takes_process_from_file(mapping)
-        }
-        if not readers:
-            return False
-        from tracekit.inputs.file_names import distinct_names
+        from tracekit.inputs.grouping import is_mapped
 
-        named = {file: log for file, log in logs.items() if readers_of(log) & readers}
-        self._file_names = distinct_names(named, join=bool(self.join))
-        return bool(self._file_names)
+        if len({file.name.partition(".")[0] for file in logs}) == len(logs):
+            return False
+        if not (mapped := {file: log for file, log in logs.items() if is_mapped(log)}):
+            return False
+        from tracekit.inputs.file_names import choose_renamings
+
+        self._renamings = choose_renamings(mapped, self.formats, join=bool(self.join))
+        return bool(self._renamings)
 
     def _find_by_name(self, files: Mapping[str, Path], outcomes: Mapping[Paths, Outcome]) -> dict[Paths, Rotated]:
         """Finds the files that are named like a rotated log, or whose lines name the same server."""
@@ -262,10 +261,6 @@ def _as_own_log(piece: Outcome, whole: Trace, rotated: Rotated) -> Outcome:
     other = Alternative("they are one log", "the files are named like a rotated log", together, reread)
     guess = Guess(Assumed.READER, f"each file is {chosen}", evidence, apart, [other])
     return [replace(log, inferred=(*log.inferred, guess)) for log in piece] if isinstance(piece, list) else piece
-
-
-def _takes_process_from_file(mapping: MappingFile) -> bool:
-    return any(source.target == "process" and "@file" in source.paths for source in mapping.sources)
 
 
 def _single_logs(outcomes: Mapping[Paths, Outcome]) -> dict[Paths, Trace]:
