@@ -162,7 +162,7 @@ class Analyst:
         if is_stopped():
             return None
         files = Files({path: self._files.paths[path] for path in paths}, self._files.named)
-        with suppress(TracekitError, KeyboardInterrupt):
+        with suppress(TracekitError, MemoryError, KeyboardInterrupt):
             inputs = self._read(files, replace(config, given={**config.given, "join": True}), read_traces)
             if len(inputs.runs) == 1 and not inputs.errors:
                 [(_, result)] = self._check_each(inputs.runs, config, command, None, is_stopped)

@@ -161,7 +161,7 @@ class Logs:
 
         rotated = self._find_by_name(files, outcomes)
         joined = self._read_joined(rotated, files, outcomes)
-        sources = {paths: rotated[paths].joined() if paths in rotated else files[paths[0]] for paths in joined}
+        sources = {paths: rotated[paths].live if paths in rotated else files[paths[0]] for paths in joined}
         if self._name_files({sources[paths]: log for paths, log in _single_logs(joined).items()}):
             outcomes = self._read_each({(path,): file for path, file in files.items()})
             joined = self._read_joined(rotated, files, outcomes)

@@ -159,7 +159,7 @@ class LargeInput:
         log = self._outcomes[key]
         if isinstance(log, Log):
             self.logs.append(log)
-            sample = with_missing_parts(log.sample, file)
+            sample = with_missing_parts(log.sample, file.live if isinstance(file, JoinedPath) else file)
             return [with_columns(sample, **{LOG: Column(np.full(len(log.sample), len(self.logs) - 1))})]
         if log.kind is not ErrorKind.NOT_IN_PIECES:
             raise log
