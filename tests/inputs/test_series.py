@@ -193,7 +193,7 @@ def test_files_without_times_are_not_joined() -> None:
     assert code == 2 and "TK208" in output and "without a time" in output
 
 
-@pytest.mark.parametrize("form", ["formats", "headers", "systems", "shuffled"])
+@pytest.mark.parametrize("form", ["formats", "headers", "systems", "shuffled", "arrays", "returns"])
 def test_join_orders_whatever_has_times(form: str) -> None:
     for calls, expected in ((STALE, 1), (CORRECT, 0)):
         rows = history(calls)
@@ -203,6 +203,8 @@ def test_join_orders_whatever_has_times(form: str) -> None:
             "formats": (jsonl(rows[:5]), csv(rows[5:], columns)),
             "headers": (csv(rows[:5], columns), csv(rows[5:], columns[::-1])),
             "systems": (jsonl([heads[0], *rows[:6]]), jsonl([heads[1], *rows[6:]])),
+            "arrays": (json.dumps(rows[:6]), json.dumps(rows[6:])),
+            "returns": (jsonl(rows[:6]), jsonl(rows[6:]).replace("\n", "\r")),
             "shuffled": (jsonl(rows[::3]), jsonl([row for k, row in enumerate(rows) if k % 3])),
         }[form]
         save({"b": older, "a": newer})

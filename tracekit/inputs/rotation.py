@@ -57,6 +57,8 @@ NAMES = (
 """How an older file is named after the live one, whose name is `stem` and `end`."""
 HEADER = rb'"?[A-Za-z_@][\w. ()-]*"?(?:[,;\t|] ?"?[A-Za-z_@][\w. ()-]*"?)+\r?\n'
 """Matches a line that has only the names of columns."""
+NOT_LINES = rb"\s*\[\s*\{|[^\r\n]*\r[^\n]"
+"""Matches the start of an array of records, and a line that ends in a carriage return alone."""
 
 
 class _Name(NamedTuple):
@@ -296,6 +298,8 @@ def _can_append(*logs: Rotated) -> bool:
     if not all(part.is_file() for part in parts) or any(map(_is_foreign_binary, parts)):
         return False
     heads = [head_of(part) for part in parts]
+    if any(re.match(NOT_LINES, head) for head in heads if not head.startswith(MAGIC)):
+        return False
     headers = {match[0].rstrip() for head in heads if (match := re.match(HEADER, head))}
     return len(headers) < 2 and len({head.startswith(MAGIC) for head in heads}) == 1
 
