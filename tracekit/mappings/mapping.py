@@ -183,6 +183,7 @@ class Layout:
     pattern_text: `pattern` as a person wrote it. A draft's is too loose for a second match to mean anything.
     notation: how times and durations are written, if the mapping says so.
     logs_calls_first: whether each call has a line before it is made, so that half a last record hides nothing.
+    file_names: by the name of a file, its ``@file``, if another file of the run has the same `stem`.
     """
 
     kind: str
@@ -198,6 +199,7 @@ class Layout:
     pattern_text: str = ""
     notation: Notation | None = None
     logs_calls_first: bool = False
+    file_names: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def slots(self) -> set[str]:

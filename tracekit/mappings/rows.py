@@ -92,7 +92,8 @@ def select_rows(table: Table, layout: Layout, file: Path, rejects: Rejects) -> T
     for kept in layout.filters:
         if kept.column:
             table = keep_rows(table, table.column(kept.column).matching(kept.wanted) == kept.keep, rejects, IGNORED)
-    table.columns |= {FILE: Values.constant(stem(file), len(table)), PATH: Values.constant(str(file), len(table))}
+    name = layout.file_names.get(file.name) or stem(file)
+    table.columns |= {FILE: Values.constant(name, len(table)), PATH: Values.constant(str(file), len(table))}
     return table
 
 
