@@ -92,3 +92,15 @@ def test_coarse_times_cause_no_false_alarm(seed):
 def test_an_operations_own_time_stays():
     save({"a.txt": history(WRITES, SECONDS.replace(":f", ":time {t}, :f"))})
     assert tracekit.read_trace("a.txt").get("time_ns").values.tolist() == [1, 5, 10, 15]
+
+
+def test_a_log_that_sets_up_its_own_test_continues_no_other():
+    setup = "INFO [2026-03-05 08:40:00,000] jepsen test runner - jepsen.core Running test:\n"
+    for name, start in (("a.log", 1), ("b.log", 20)):
+        save(
+            {
+                name: setup
+                + history([(0, "read", 0, start, start + 1), (0, "write", 4, start + 2, start + 3)], FORMS[-1])
+            }
+        )
+    assert "2 runs: 2 hold" in run("analyze a.log b.log")[1]

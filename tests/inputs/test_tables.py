@@ -201,3 +201,12 @@ def test_levels_by_their_usual_names(usual: str, own: str) -> None:
     history = [("a", "txn", None, [["w", "x", 1]], 0, 1), ("b", "txn", None, [["r", "x", 1]], 2, 3)]
     result = tracekit.analyze(history, expect=usual)
     assert result.exit_code == 0 and [check.check for check in result.required] == [own]
+
+
+def test_a_draft_sees_an_operation_that_first_appears_late_in_a_table(monkeypatch) -> None:
+    monkeypatch.setattr("tracekit.inputs.tables.SAMPLE", 20)
+    operations = ["put"] * 100 + ["fetch"]
+    times = [10 * row for row in range(101)]
+    columns = {"client": ["a"] * 101, "op": operations, "value": [*range(100), 5], "start_ms": times}
+    columns |= {"end_ms": [time + 5 for time in times], "note": pa.nulls(101), "is_retry": [False] * 101}
+    assert tracekit.analyze(pa.table(columns)).exit_code == 1

@@ -39,13 +39,13 @@ def align(logs: Sequence[Trace]) -> list[Trace]:
     """Returns the logs on one time axis."""
     if len(logs) < 2:
         return list(logs)
-    return keep_line_order(_on_nearest_days([past_rollovers(log) for log in logs]))
+    return keep_line_order(on_nearest_days(logs))
 
 
-def _on_nearest_days(logs: Sequence[Trace]) -> list[Trace]:
+def on_nearest_days(logs: Sequence[Trace]) -> list[Trace]:
     """Returns the logs, each moved to the day or year that is nearest to the others."""
-    logs = _with_largest_error(logs)
-    if not any(_fact(log, "period_ns") or _fact(log, "local_times") for log in logs):
+    logs = _with_largest_error([past_rollovers(log) for log in logs])
+    if len(logs) < 2 or not any(_fact(log, "period_ns") or _fact(log, "local_times") for log in logs):
         return list(logs)
     hour = next((hour for log in logs if (hour := _fact(log, "repeated_hour"))), None)
     logs = [_in_winter_time(log, hour) if hour else log for log in logs]

@@ -14,9 +14,9 @@ from tracekit.errors import TracekitError
 from tracekit.formats.text import head_of, is_binary
 from tracekit.inputs.memory_files import MemoryPath
 from tracekit.inputs.recognition import INFER, own_reader
-from tracekit.inputs.tables import as_json_lines, is_declared
+from tracekit.inputs.tables import as_json_lines, first_rows, is_declared
 from tracekit.inputs.wrappers import is_wrapped
-from tracekit.trace.parquet import MAGIC, read_table
+from tracekit.trace.parquet import MAGIC, read_encoded_table
 
 if TYPE_CHECKING:
     from tracekit.inputs.unwrapping import Unwrapped
@@ -40,7 +40,7 @@ def logs_in(file: Path) -> list[Path]:
     """Returns the logs in a file that no reader knows: a table as JSON Lines, or each source's lines unwrapped."""
     head = head_of(file)
     if head.startswith(MAGIC):
-        logs: list[Path] = [as_json_lines(file, read_table(file))] if not is_declared(file) else []
+        logs: list[Path] = [as_json_lines(file, first_rows(read_encoded_table(file)))] if not is_declared(file) else []
         return [log for log in logs if _needs_draft(log)]
     if is_wrapped(head):
         from tracekit.inputs.unwrapping import Unwrapped

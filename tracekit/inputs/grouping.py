@@ -8,7 +8,7 @@ from pathlib import Path
 
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed
-from tracekit.inputs.aligning import MAX_ZONE_HOURS, align, time_range
+from tracekit.inputs.aligning import MAX_ZONE_HOURS, on_nearest_days, time_range
 from tracekit.inputs.series import follow_each_other
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
@@ -138,7 +138,7 @@ def _are_contemporary(*logs: Trace) -> bool:
 
 def _time_between(logs: Sequence[Trace]) -> int:
     """The time from the end of the first log to the start of the last. It is negative if they all overlap."""
-    ranges = [times for log in align(logs) if (times := time_range(log))]
+    ranges = [times for log in on_nearest_days(logs) if (times := time_range(log))]
     return max(first for first, _ in ranges) - min(last for _, last in ranges) if ranges else -1
 
 

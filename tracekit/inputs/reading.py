@@ -4,13 +4,10 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-import pyarrow as pa
-
-from tracekit.errors import ErrorKind, TracekitError, nearest
+from tracekit.errors import TracekitError, nearest
 from tracekit.formats.text import head_of
 from tracekit.inputs.containers import opened
 from tracekit.inputs.memory_files import MemoryPath, with_origin
@@ -24,7 +21,7 @@ from tracekit.inputs.readers import (
 )
 from tracekit.inputs.recognition import INFER, NATIVE, format_named
 from tracekit.inputs.samples import find_sample
-from tracekit.inputs.tables import as_file, as_json_lines, is_trace, with_missing_parts, without_false_order
+from tracekit.inputs.tables import as_file, is_trace, with_missing_parts, without_false_order
 from tracekit.inputs.thread_order import in_vector_order
 from tracekit.inputs.wrappers import is_wrapped
 from tracekit.registry import format_of_folder
@@ -104,6 +101,8 @@ def _read_file(file: Path, format: str | Sequence[str] | None, progress: Progres
     if format == NATIVE or (head.startswith(MAGIC) and format in (None, INFER) and _is_native(file, format)):
         traces = [read_parquet(file, progress=progress)]
     elif head.startswith(MAGIC) and not (format and is_mapping(format) and mapping_in(format).layout.kind == "spans"):
+        from tracekit.inputs.own_columns import read_rows
+
         traces = read_rows(file, read_encoded_table(file), format)
     elif is_wrapped(head):
         from tracekit.inputs.sources import read_wrapped
@@ -116,33 +115,6 @@ def _read_file(file: Path, format: str | Sequence[str] | None, progress: Progres
 
 def _is_native(file: Path, format: str | None) -> bool:
     return file not in getattr(format, "drafts", ()) and is_trace(file)
-
-
-def read_rows(path: Path, table: pa.Table, format: str | None) -> list[Trace]:
-    """Reads a table whose columns are not the schema's. A mapping for CSV fits it as well as one for JSON Lines."""
-    if mapping := _mapping_for_columns(path, format):
-        from tracekit.mappings.mapped import read_with
-
-        return [read_with(path, replace(mapping, layout=replace(mapping.layout, kind="jsonl")), table)]
-    log = as_json_lines(path, table)
-    try:
-        return [with_origin(trace, log) for trace in read_log(log, format)]
-    except TracekitError as error:
-        if error.kind is not ErrorKind.UNKNOWN_FORMAT or format:
-            raise
-        raise TracekitError(
-            "TK103", f"the required column {'kind' if 'process' in table.column_names else 'process'} is missing",
-            at=str(path), found=f"columns {', '.join(sorted(table.column_names))}"[:400], kind=error.kind,
-            want="columns process and kind (tracekit explain trace-format), or a mapping that provides them",
-            help="tracekit explain mapping shows how to write one",
-        ) from None  # fmt: skip
-
-
-def _mapping_for_columns(path, format):
-    mapping = mapping_in(format) if format and is_mapping(format) else None
-    if path in getattr(format, "drafts", ()):
-        mapping = format.drafts[path].mapping
-    return mapping if mapping and mapping.layout.kind in ("csv", "jsonl") else None
 
 
 def read_span_files(files: Sequence[Path], formats: Sequence[str]) -> list[Trace]:

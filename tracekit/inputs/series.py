@@ -18,8 +18,10 @@ from pathlib import Path
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64
+from tracekit.base.statements import facts_of
+from tracekit.formats.jepsen.line_times import STARTS_TEST
 from tracekit.formats.rollovers import HOUR
-from tracekit.inputs.aligning import align, time_range
+from tracekit.inputs.aligning import on_nearest_days, time_range
 from tracekit.inputs.tables import natural_order
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.columns import Column
@@ -73,6 +75,8 @@ class _Series:
         last = self.members[-1]
         if self.processes.isdisjoint(member.processes) and not (new_clients and _may_be_restart(last, member)):
             return False
+        if any(facts_of(statement).get(STARTS_TEST) for statement in member.log.inferred):
+            return False
         if last.times == member.times or not follow_each_other([last.times, member.times]):
             return False
         return not starts_again(last.counters, member.counters)
@@ -97,7 +101,7 @@ def members_of(logs: Mapping[str, Trace]) -> list[Member]:
         for path, log in logs.items()
         if "time_ns" in log and not (log.fragment or "span.id" in log or EXCERPT in log.run.other)
     }
-    aligned = zip(plain, align(list(plain.values())), strict=True)
+    aligned = zip(plain, on_nearest_days(list(plain.values())), strict=True)
     members = [Member(path, _with_plain_clients(log), times) for path, log in aligned if (times := time_range(log))]
     return sorted(members, key=lambda member: (member.times, natural_order(member.path)))
 

@@ -1,6 +1,6 @@
 """Tables as other programs store them: Parquet in many files, and Parquet or data frames with columns of their own.
 
-The files of a folder become one table. A table that is not a trace becomes JSON Lines, which mappings and drafts read.
+The files of a folder become one table. `own_columns` reads a table that is not a trace.
 """
 
 from __future__ import annotations
@@ -35,6 +35,10 @@ PART = re.compile(
 )
 """Matches the names that programs give to the parts of a table."""
 PARTITION = re.compile(r"([^=]+)=(.*)")
+SAMPLE = 10_000
+MAX_SAMPLE = 250_000
+FEW_WORDS = 50
+"""A column with more distinct values holds data, and not words such as the names of operations."""
 NO_VALUE = ("__HIVE_DEFAULT_PARTITION__", "NULL")
 SHARED_ORDER = ("index", "time_ns", "time", "timestamp", "ts")
 OWN_ORDER = ("seq", "sequence", "seq_no", "lamport")
@@ -190,6 +194,24 @@ def without_false_order(trace: Trace, file: Path) -> Trace:
 
 
 # Columns of their own
+
+
+def first_rows(table: pa.Table) -> pa.Table:
+    """Returns enough rows for a draft. They go on well past the first value of each column, and each new word."""
+    if len(table) <= SAMPLE:
+        return table
+    import pyarrow.compute as pc
+
+    last_news = 0
+    for cells in table.slice(0, MAX_SAMPLE).columns:
+        last_news = max(last_news, pc.index(cells.is_valid(), True).as_py())
+        if pa.types.is_nested(cells.type):
+            return table.slice(0, MAX_SAMPLE)
+        words = plain(cells.combine_chunks())
+        if len(words[:SAMPLE].unique()) <= FEW_WORDS and len(distinct := words.unique().drop_null()) <= FEW_WORDS:
+            for newest in distinct[-1:]:
+                last_news = max(last_news, pc.index(pc.equal(words, newest), True).as_py())
+    return table.slice(0, last_news + SAMPLE)
 
 
 def as_json_lines(path: Path, table: pa.Table) -> MemoryPath:

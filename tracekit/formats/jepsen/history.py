@@ -142,7 +142,7 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
     trace = spell_out_nil(assemble(columns, at=str(path), path=str(path), inferred=inferred))
     ellipses = find_ellipses(rejects, lines)
     trace = real_time(rejects.close(trace, CLUES, rows=lines))
-    if pasted and not pasted.are_cited:
+    if pasted and not pasted.are_cited and not excerpt.is_piece:
         trace = with_logger_times(trace, all_lines(read_bytes(path)).view(pa.large_string()))
     text = maps.whole_text
     del maps, rows, rejects  # What follows may need as much memory as an analysis.

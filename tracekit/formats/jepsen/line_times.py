@@ -22,11 +22,13 @@ LOGGER = r"^[A-Z\[\] ]*(?P<time>[\d/-]+[T :.][\d:.,+-]*[\dZ])"
 """Matches the time at the start of a logger's line, which may follow the level."""
 EPOCH_UNITS = {13: "ms", 16: "us", 19: "ns"}
 """The unit of a time since 1970, by its digits. Any other number is in seconds."""
+STARTS_TEST = "starts_test"
+"""The fact that the log shows Jepsen setting up its test, so it continues no earlier file."""
 LINE_TIMES = "line_times"
 """The fact of the statement that a history's `time_ns` comes from the start of its lines."""
 
 
-def with_logger_times(trace: Trace, lines: pa.Array) -> Trace:
+def with_logger_times(trace: Trace, lines: pa.Array, *, starts_test: bool = False) -> Trace:
     """Gives a history the times that a logger wrote in front of its operations. lines: all of the file."""
     line = trace.get("line")
     if line is None or not len(trace) or "time_ns" in trace:
@@ -38,10 +40,10 @@ def with_logger_times(trace: Trace, lines: pa.Array) -> Trace:
     from tracekit.formats.captures import extract_groups
 
     (written,) = extract_groups(lines[first : line.values.max()], LOGGER).flatten()
-    return with_line_times(trace, written.take(line.values - 1 - first))
+    return with_line_times(trace, written.take(line.values - 1 - first), starts_test=starts_test)
 
 
-def with_line_times(trace: Trace, written: pa.Array) -> Trace:
+def with_line_times(trace: Trace, written: pa.Array, *, starts_test: bool = False) -> Trace:
     """Gives a history without times of its own those of its lines, if each event's line has one."""
     if "time_ns" in trace or not len(trace) or written.null_count:
         return trace
@@ -49,7 +51,7 @@ def with_line_times(trace: Trace, written: pa.Array) -> Trace:
     if times.null_count:
         return trace
     sentence = "the times in front of the lines only order different files"
-    note = Statement(Assumed.READER, sentence, **{LINE_TIMES: True, "period_ns": period})
+    note = Statement(Assumed.READER, sentence, **{LINE_TIMES: True, STARTS_TEST: starts_test, "period_ns": period})
     columns = {**trace.columns, "time_ns": Column(numbers_of(times))}
     return replace(trace, columns=columns, inferred=(*trace.inferred, note))
 

@@ -148,7 +148,10 @@ def _history(path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds:
         final = (spans[kept, 0, 0] > recovery) & ~_begins_with_colon(data, spans[kept, LINE.groupindex["process"]])
         columns["final?"] = coded(["true"], np.where(final, 0, -1))
     trace = assemble(columns, at=str(path), path=str(path), inferred=(*inferred, index_from_line_order()))
-    trace = with_logger_times(spell_out_nil(trace), slices(data, np.append(0, feeds + 1)))
+    trace = spell_out_nil(trace)
+    if not excerpt.is_piece:  # Only whole files can be interleaved so that each keeps the order of its lines.
+        starts_test = SETUP.search(data, begin, spans[0, 0, 0]) is not None
+        trace = with_logger_times(trace, slices(data, np.append(0, feeds + 1)), starts_test=starts_test)
     ellipses = find_ellipses(rejects, lines)
     return with_ellipses(as_partitions(rejects.close(trace, CLUES), ellipses), ellipses)
 
