@@ -73,8 +73,8 @@ def dumps(value: Any, *, sort_keys: bool = True) -> str:
     """Writes JSON without spaces. Each `Numeral` keeps its spelling, and other whole floats become integers."""
     if type(value) is int:
         return str(value)
-    if isinstance(value, float):
-        return value.text if isinstance(value, Numeral) else json.dumps(whole(value))
+    if isinstance(value, float) and math.isfinite(value):
+        return value.text if isinstance(value, Numeral) else repr(whole(value))
     text = _ENCODERS[sort_keys].encode(value)
     has_no_floats = "." not in text and "e+" not in text and "e-" not in text
     if has_no_floats or isinstance(value, str):

@@ -183,8 +183,8 @@ class Values:
         """Drops the distinct values that no row has."""
         codes = self.codes
         used = np.zeros(len(self.distinct) + 1, np.bool_)
-        for some in (codes[:SAMPLE], codes):
-            used[some] = True
+        for seen in (codes[:SAMPLE], codes):
+            used[seen] = True
             if used[:-1].all():
                 return self
         used = used[:-1]

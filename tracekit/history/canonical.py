@@ -124,6 +124,8 @@ def json_text(value: Any) -> str:
     """Returns the canonical JSON of a value: no spaces, sorted keys, and 1.0 written as 1."""
     if type(value) is int:
         return str(value)
+    if isinstance(value, float) and math.isfinite(value):
+        return repr(whole(value))
     text = _ENCODER.encode(value)
     return _ENCODER.encode(replace_floats(value, whole)) if ".0" in text or "e+" in text else text
 

@@ -84,12 +84,13 @@ def settle_numerals(trace: Trace, *, are_numbers: bool) -> Trace:
             notes.extend(_doubt_part(uses._replace(value=column)))
         return column
 
-    events = _uses_in_events(trace)
+    partner = _find_partners(trace)
+    events = _uses_in_events(trace, partner)
     if events.value.texts is not None:
         columns["value"] = _canonical_column(keep_apart(events))
     steps = recorded_steps(trace.columns)
     if steps is not None and isinstance(steps.items, dict) and "value" in steps.items:
-        values = keep_apart(_uses_in_steps(steps, events))
+        values = keep_apart(_uses_in_steps(trace, steps, partner))
         if "txn" in columns or values is not steps.items["value"]:
             columns["txn"] = replace(steps, items={**steps.items, "value": _canonical_column(values)})
     return replace(trace, columns=columns, inferred=(*trace.inferred, *dict.fromkeys(notes)))
@@ -104,31 +105,43 @@ def _doubt_part(uses: Uses) -> Iterator[Guess]:
         yield Guess(Assumed.READER, "two spellings of a number are one value", "assumed", advice, [other])
 
 
-def _uses_in_events(trace: Trace) -> Uses:
-    """A response may leave out its function and key, and a write may give its value only in the response."""
+def _find_partners(trace: Trace) -> Int64:
+    """Returns the other row of each row's call, or the row itself if there is none."""
     invoke, completion, _, _ = pair_calls(trace, ProgramOrder.of(trace))
     is_paired = (invoke >= 0) & (completion >= 0)
-    rows = np.arange(len(trace))
-    partner = rows.copy()
+    partner = np.arange(len(trace))
     partner[invoke[is_paired]] = completion[is_paired]
     partner[completion[is_paired]] = invoke[is_paired]
+    return partner
+
+
+def _are_arguments(trace: Trace, has_value: Bool, partner: Int64) -> Bool:
+    """A response only echoes what was written, unless the invocation has left it out."""
+    is_invoke = trace.is_kind(Kind.INVOKE)
+    is_echo = (is_invoke & has_value)[partner]
+    return is_invoke | (trace.is_kind(Kind.OK) & ~is_echo)
+
+
+def _uses_in_events(trace: Trace, partner: Int64) -> Uses:
+    rows = np.arange(len(trace))
 
     def of_call(name: str) -> Column | None:
+        """A response may leave out its function and key."""
         column = trace.get(name)
         return None if column is None else column.take(np.where(column.present, rows, partner))
 
     value = trace.get("value") or Column(rows, np.zeros(len(rows), np.bool_))
-    is_invoke = trace.kind == Kind.INVOKE
-    is_result = trace.kind == Kind.OK
-    is_argument = is_invoke | (is_result & ~(is_invoke & value.present)[partner])
-    return Uses(value, of_call("f"), _key_numbers(of_call("key"), len(rows)), is_argument, is_result)
+    key = _key_numbers(of_call("key"), len(rows))
+    return Uses(value, of_call("f"), key, _are_arguments(trace, value.present, partner), trace.is_kind(Kind.OK))
 
 
-def _uses_in_steps(steps: ListColumn, events: Uses) -> Uses:
+def _uses_in_steps(trace: Trace, steps: ListColumn, partner: Int64) -> Uses:
     assert isinstance(steps.items, dict), "micro-operations have members"
-    event = np.repeat(np.arange(len(steps)), np.diff(steps.offsets))
-    key = _key_numbers(steps.items.get("key"), len(event))
-    return Uses(steps.items["value"], steps.items.get("f"), key, np.ones(len(event), np.bool_), events.is_result[event])
+    sizes = np.diff(steps.offsets)
+    is_argument = np.repeat(_are_arguments(trace, sizes > 0, partner), sizes)
+    is_result = np.repeat(trace.is_kind(Kind.OK), sizes)
+    key = _key_numbers(steps.items.get("key"), len(is_result))
+    return Uses(steps.items["value"], steps.items.get("f"), key, is_argument, is_result)
 
 
 def _key_numbers(key: Column | None, rows: int) -> Int64:

@@ -24,7 +24,7 @@ from tracekit.errors import ErrorKind, TracekitError, nearest
 from tracekit.formats.accounting import USED, Ledger
 from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.numbers import parse_float, parse_integer, parse_integers, without_separators
-from tracekit.formats.tables.cells import as_appended_values, as_names, as_values
+from tracekit.formats.tables.cells import are_decimals, as_appended_values, as_names, as_values
 from tracekit.formats.tables.table import Needs, Table
 from tracekit.formats.tallies import CARRIED, Tally
 from tracekit.formats.text import (
@@ -599,6 +599,8 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
     wanted = _type(target)
     if wanted is not None:
         return _expand(values, values.distinct, _ARROW[wanted])
+    if not typed and target == "value" and are_decimals(values):
+        return _expand(values, values.distinct, pa.string())
     if not typed:  # CSV and text have only strings
         of_values = as_appended_values if appends else as_values
         values = of_values(values) if target == "value" else as_names(values)

@@ -45,9 +45,10 @@ def test_a_pair_with_a_blank_is_read() -> None:
 @pytest.mark.parametrize(
     ("written", "read"), [('{"a": 1}', '{"a":1}'), ("1.10", "1.1"), ("1", "1.0"), ('"\\u0061"', '"a"')]
 )
-def test_one_value_written_in_two_ways_is_one_value(written: str, read: str) -> None:
+def test_two_spellings_are_one_value_unless_both_are_written_numbers(written: str, read: str) -> None:
     assert judge(calls(("write", written), ("read", read)), "register").verdict is Verdict.HOLDS
-    assert judge(calls(("write", written), ("write", read), ("read", written)), "register").verdict is Verdict.HOLDS
+    expected = Verdict.VIOLATED if written[0].isdigit() else Verdict.HOLDS
+    assert judge(calls(("write", written), ("write", read), ("read", written)), "register").verdict is expected
 
 
 def test_large_numbers_are_exact() -> None:

@@ -368,7 +368,7 @@ def canonical_edn(text: str, *, exact: bool = False) -> str | None:
 
 
 def _canonical_json(text: str, *, exact: bool = False) -> str | None:
-    form = json.loads(text, object_pairs_hook=_object, parse_constant=str, parse_float=exact_json.Numeral)
+    form = json.loads(text, object_pairs_hook=_object, parse_constant=str, parse_float=exact_json.parse_fraction)
     write = exact_json.dumps if exact else json_text
     return None if form is None else write(form)
 

@@ -80,6 +80,14 @@ def as_appended_values(cells: Values) -> Values:
     return cells if parsed is None else Values.of(cells.codes, parsed)
 
 
+def are_decimals(cells: Values) -> bool:
+    """Whether all cells are numbers, and some have a point. They are then JSON as they stand."""
+    decimal = r"^(?:-?(?:0|[1-9]\d{0,99})\.\d+(?:[eE][-+]?\d\d?)?|0|-?[1-9]\d{0,99})$"
+    if not cells.is_text or not matching(cells.distinct[:1], decimal).all():
+        return False
+    return bool((bytes_of(cells.distinct)[0] == ord(".")).any() and matching(cells.distinct, decimal).all())
+
+
 def as_values(cells: Values) -> Values:
     """Types each recorded value by itself, so that 5 means the same in every file and list."""
     if (numbers := _as_integers(cells)) is not None:
