@@ -70,7 +70,9 @@ def test_what_is_not_exactly_an_integer_is_refused(value):
 
 
 @pytest.mark.parametrize("mapping", ["infer", "m.toml"])
-@pytest.mark.parametrize("row", ["c,get,y,fir,5,#DIV/0!", "c,get,y,fir,#VALUE!,1", ",,,,ms,ms", "-,-,-,-,[ms],[ms]"])
+@pytest.mark.parametrize(
+    "row", ["c,get,y,fir,5,#DIV/0!", "c,get,y,fir,#VALUE!,1", "c,get,y,fir,5,ca. 4", ",,,,ms,ms", "-,-,-,-,[ms],[ms]"]
+)
 def test_a_cell_that_is_not_a_number_costs_only_its_row(row, mapping):
     save({"a.csv": calls([100, 200, 300], [4, 4, 4], "oak").replace("\n", f"\n{row}\n", 1), "m.toml": CALLS})
     trace = tracekit.read_trace("a.csv", mapping)
@@ -104,3 +106,9 @@ def test_times_that_a_spreadsheet_has_rounded_together_do_not_pass():
         assert code == 3 and "a spreadsheet has rounded them" in output
     save({"a.csv": "process,kind,time_ns\na,internal,1.7727E+18\nb,internal,1.7727E+18\n"})
     assert tracekit.read_trace("a.csv").set_aside.count == 2
+
+
+def test_a_row_of_units_is_part_of_the_header():
+    save({"a.csv": "process,kind,time_ns\n,,(ns)\na,internal,5\n"})
+    trace = tracekit.read_trace("a.csv")
+    assert len(trace) == 1 and not trace.set_aside.count and not trace.accounts[0].shapes

@@ -1,10 +1,14 @@
 """Which spellings of a number are one value, in every format that spells them."""
 
 from decimal import Decimal
+from pathlib import Path
 
 import pytest
 
 import tracekit
+from tests.analysis.follow.logs import END, append
+from tests.analysis.follow.test_losses import follow_files
+from tests.analysis.parts.forcing import force_parts
 from tests.formats.tables.spellings import HEADER, MAPPINGS
 from tests.inputs.support import run, save
 
@@ -116,3 +120,30 @@ def test_python_decimals_are_not_rounded_together():
     calls = [("a", "write", "x", old, 1, 2), ("a", "write", "x", new, 3, 4)]
     assert tracekit.analyze([*calls, ("b", "read", "x", old, 5, 6)]).exit_code == 1
     assert tracekit.analyze([*calls, ("b", "read", "x", new, 5, 6)]).exit_code == 0
+
+
+@pytest.mark.parametrize(("old", "new"), [("1.1", "1.10"), ("1", "1.0")])
+def test_spellings_stay_apart_in_parts_and_while_following(old, new, monkeypatch):
+    force_parts(monkeypatch, 20)
+    others = [f"write y {number}" for number in range(30)]
+    for read, expected in ((old, 1), (new, 0)):
+        save({"run": "".join(lines_of([*others, f"write x {old}", f"write x {new}", f"read x {read}"])) + END.decode()})
+        assert run("analyze run")[0] == expected
+        assert follow_files(["run"])[0].exit_code == expected
+
+
+def test_a_forgotten_write_of_the_other_spelling_blocks_a_pass():
+    others = [f"write x {number}" for number in range(2, 60)]
+    lines = lines_of(["write x 1.1", *others, "write x 1.10", "read x 1.1"])
+    save({"run": "".join(lines[:-4])})
+    result, _ = follow_files(["run"], lambda: append(Path("run"), "".join(lines[-4:]).encode() + END), horizon=5)
+    assert result.exit_code == 3
+
+
+@pytest.mark.parametrize("line", ['client=a op={} key=x value="{}" start_ms={} end_ms={}', 'a,{},x,"{}",{},{}'])
+def test_quoted_spaces_belong_to_the_value(line):
+    header = "client,op,key,value,start_ms,end_ms\n" if "," in line else ""
+    for read, expected in (("red green ", 0), ("redgreen", 1)):
+        calls = [("append", "red ", 10, 20), ("append", "green ", 30, 40), ("get", read, 50, 60)]
+        save({"run": header + "".join(line.format(*call) + "\n" for call in calls)})
+        assert run("analyze run")[0] == expected

@@ -20,6 +20,8 @@ from tracekit.trace.columns import matching
 UNSIGNED = r"(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]{1,3})?"
 """Matches a number without its sign, once its separators are removed."""
 MAX_LENGTH = 400
+UNIT_NAME = r"(?i:[(\[]?(?:in )?(?:[nuµm]?s(?:ecs?)?|(?:nano|micro|milli)?seconds|utc|iso ?8601)[)\]]?)"
+"""Matches what a row of units says above a column of times."""
 FORMULA_ERROR = r"^(?:#[A-Z/0]+[!?]|#{3,}|Err:\d+)$"
 """Matches what a spreadsheet saves in place of a number that it could not compute, such as ``#DIV/0!``."""
 

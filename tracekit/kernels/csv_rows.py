@@ -47,8 +47,8 @@ def add_row(lines_out: Array, count: int, first: int, last: int) -> int:
 
 @kernel
 def is_padding(c: int, delimiter: int) -> bool:
-    """Whether a byte is a space or a tab that does not separate cells."""
-    return (c == 32 or c == 9) and c != delimiter
+    """Whether a byte is a space, a tab or a carriage return that does not separate cells."""
+    return (c == 32 or c == 9 or c == 13) and c != delimiter
 
 
 @kernel
@@ -71,7 +71,7 @@ def remove_padding(text: Array, delimiter: int, out: Array) -> int:
         c = text[i]
         if not quoted and is_padding(c, delimiter):
             if not at_start:
-                out[size] = c
+                out[size] = 32 if c == 13 else int(c)  # Arrow would end the row at a carriage return.
                 size += 1
             continue
         if c == 34 and quoted:
@@ -79,7 +79,7 @@ def remove_padding(text: Array, delimiter: int, out: Array) -> int:
             closed = i + 1
         elif c == 34:
             quoted = at_start or i == closed
-        at_start = not quoted and (c == delimiter or c == 10 or c == 13)
+        at_start = not quoted and (c == delimiter or c == 10)
         if at_start:
             size = content_end
         out[size] = c

@@ -120,3 +120,11 @@ def test_parquet_columns_mean_what_they_would_as_json():
     as_columns = tracekit.read_trace("run", "m.toml")
     assert to_table(as_columns).to_pylist() == to_table(as_json).to_pylist()
     assert as_columns.set_aside == as_json.set_aside
+
+
+def test_a_carriage_return_inside_a_row_never_hides_it():
+    plain = SPELLINGS["csv"](True)["plain"]
+    save({"run": plain.replace(",x,", ",x\r,"), "m.toml": MAPPINGS["csv"]})  # as after pasting columns to CRLF lines
+    assert tracekit.analyze("run", format="m.toml").exit_code == 1
+    save({"run": plain.replace("invoke,read", "invok\te,r\read")})
+    assert [tracekit.analyze("run", format=reader).exit_code for reader in ("tracekit-csv", "m.toml")] == [3, 3]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import re
+from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
@@ -18,7 +19,7 @@ from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.spelling import letters_of
 from tracekit.base.threads import parallel_stream
 from tracekit.formats.json_columns import BYTES_PER_STEP
-from tracekit.formats.numbers import EITHER_MARK, Notation
+from tracekit.formats.numbers import EITHER_MARK, UNIT_NAME, Notation
 from tracekit.formats.pieces import Piece, Text, after_last_line
 from tracekit.formats.text import (
     CLOSES_QUOTE,
@@ -127,8 +128,10 @@ def account_for(pieces: list[OddLines], header: Header, rejects: Rejects) -> Non
     for odd in pieces:
         rejects.use(odd.used)
         rejects.ignore(odd.empty)
+        fragments = Counter(line for line, _ in odd.wrong)  # A carriage return may have cut a row in two.
         for line, text in odd.wrong:
-            rejects.doubt([line] if is_prose(text, header.delimiter, len(header.names)) else [])
+            if fragments[line] == 1 and is_prose(text, header.delimiter, len(header.names)):
+                rejects.doubt([line])
             rejects.add(line, WRONG_WIDTH, text)
     for odd in pieces:
         for line, text in odd.swallowed:
@@ -182,9 +185,19 @@ def split_rows(piece: Piece, header: Header, source: str) -> tuple[pa.Table, Int
         empty = np.flatnonzero(matching(piece.texts(), EMPTY_ROW)) + piece.line
         empty = empty[~isin(empty, further)]
     headers = _copies_of_header(table, lines, source)
+    if above and len(table):
+        headers[0] |= _is_row_of_units([cells[0].as_py() or "" for cells in table.columns])
     if (dropped := headers | isin(lines, empty)).any():
         table, lines, further = table.filter(~dropped), lines[~dropped], np.append(further, lines[headers])
     return table, lines, OddLines(listed, further, _with_texts(piece, swallowed), empty)
+
+
+def _is_row_of_units(cells: list[str]) -> bool:
+    """Whether a row below the header only completes it. An event would have a name or a number."""
+    filled = [cell.strip() for cell in cells if cell.strip(" -")]
+    are_bracketed = all(re.fullmatch(r"\([^\d\"]+\)|\[[^\d\"]+\]", cell) for cell in filled)
+    are_times = all(re.fullmatch(UNIT_NAME, cell) for cell in filled)
+    return any(cells) and len(filled) < len(cells) and (are_bracketed or are_times)
 
 
 def _with_texts(piece: Piece, lines: Int64) -> list[tuple[int, str]]:
@@ -195,10 +208,10 @@ def _with_texts(piece: Piece, lines: Int64) -> list[tuple[int, str]]:
 def _without_padding(piece: Piece, start: int, delimiter: str) -> Piece:
     """Removes the spaces around the cells from an offset on."""
     spaces = " \t".replace(delimiter, "")
-    if not any(space.encode() in piece.data for space in spaces):
+    if not any(space.encode() in piece.data for space in f"{spaces}\r"):
         return piece
     edge = rf"(?:^|$|[\r\n\x{ord(delimiter):02x}])"
-    if not matching(slices(piece.data, np.array([start])), f"{edge}[{spaces}]|[{spaces}]{edge}").any():
+    if not matching(slices(piece.data, np.array([start])), rf"{edge}[{spaces}]|[{spaces}]{edge}|\r[^\n]").any():
         return piece
     out = np.empty(len(piece.data), np.uint8)
     size = kernels("csv_rows", len(out) // BYTES_PER_STEP).remove_padding(piece.data[start:], ord(delimiter), out)

@@ -13,6 +13,7 @@ import pyarrow as pa
 from tracekit.formats.numbers import (
     EITHER_MARK,
     FORMULA_ERROR,
+    UNIT_NAME,
     in_plain_notation,
     may_have_separators,
     notation_of,
@@ -161,9 +162,7 @@ def rank(path: str, role: str) -> int | None:
     return min(inside) + len(names) + depth if inside and ("." not in role or role == "lock.name") else None
 
 
-NOT_MEASURED = re.compile(
-    rf"(?i){FORMULA_ERROR}|[(\[]?(?:in )?(?:[nuµm]?s(?:ecs?)?|(?:nano|micro|milli)?seconds|utc|iso ?8601)[)\]]?"
-)
+NOT_MEASURED = re.compile(f"{FORMULA_ERROR}|{UNIT_NAME}")
 """Matches a spreadsheet's error, or a cell in a row of units."""
 TIMES = (
     *((rf"{date}\d\d?:\d\d:\d\d{digits} [AP]M", f"{day}%I:%M:%S{fraction} %p")
@@ -209,8 +208,11 @@ def unit_of(path: str, texts: Iterable[str]) -> str | None:
     if units:
         return min(units, key=partial(_misfit, sample)) if len(units) > 1 else units[0]
     numbers = [text for text in sample if re.match(r"-?\d+([.,]\d+)? ?([a-zµ][a-zµ\d.]*)?$", text)]
-    if len(numbers) <= 0.9 * len(sample):
+    has_one_odd_cell = len(sample) - 1 == len(numbers) > 0 and is_named(path, "start", "end", "duration", "time")
+    if len(numbers) <= 0.9 * len(sample) and not has_one_odd_cell:
         return None
+    if has_one_odd_cell:
+        return unit_of(path, numbers)
     last = words(path)[-1:] or [""]
     return UNIT_WORDS.get(last[0], "ns" if all(text.isdecimal() for text in numbers) else "s")
 
