@@ -2,10 +2,11 @@
 
 import json
 
+import pyarrow as pa
 import pytest
 
 import tracekit
-from tests.inputs.support import run, save
+from tests.inputs.support import events, run, save
 from tracekit.formats.numbers import parse_integer
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
@@ -112,3 +113,22 @@ def test_a_row_of_units_is_part_of_the_header():
     save({"a.csv": "process,kind,time_ns\n,,(ns)\na,internal,5\n"})
     trace = tracekit.read_trace("a.csv")
     assert len(trace) == 1 and not trace.set_aside.count and not trace.accounts[0].shapes
+
+
+@pytest.mark.parametrize("spell", [str, float])
+def test_vector_clocks_and_tables_take_other_spellings_of_integers(spell):
+    sent = {"process": "a", "kind": "send", "message": 1, "vclock": {"a": spell(2)}}
+    received = {"process": "b", "kind": "receive", "message": 1, "vclock": {"a": spell(1), "b": spell(1)}}
+    save({"a.jsonl": f"{json.dumps(sent)}\n{json.dumps(received)}\n"})
+    assert run("analyze a.jsonl")[0] == 1
+    table = pa.Table.from_pylist([row | {"time_ns": spell(row["time_ns"])} for row in events(stale=True)])
+    assert tracekit.analyze(table).exit_code == 1
+
+
+@pytest.mark.parametrize("field", ["lamport", "vclock"])
+def test_a_log_does_not_pass_if_none_of_its_clocks_can_be_read(field):
+    rows = [{"process": kind, "kind": kind, "message": 1, field: "soon"} for kind in ("send", "receive")]
+    save({"a.jsonl": "".join(f"{json.dumps(row)}\n" for row in rows)})
+    code, output = run("analyze a.jsonl")
+    assert code == 3 and f"no `{field}` could be read" in output
+    assert run("analyze a.jsonl --check channel.*")[0] == 0

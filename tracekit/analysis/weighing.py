@@ -120,12 +120,21 @@ def require_shown(results: Sequence[CheckResult], execution: Execution) -> list[
     by_name = {result.check: result for result in results}
     deciding = [result.check for result in results if result.required and result.verdict is not Verdict.NOT_APPLICABLE]
     for field, name in CHECK_READING.items():
-        if any(reads(check, (field,)) for check in deciding):
-            continue
         result = amend(by_name[name] if name in by_name else CheckResult(check=name), required=True, applicable=True)
-        for doubt in _left_out(result, field, execution.trace):
+        doubts = [] if name in deciding else list(_unreadable_clocks(result, field, execution.trace))
+        if not any(reads(check, (field,)) for check in deciding):
+            doubts += _left_out(result, field, execution.trace)
+        for doubt in doubts:
             result = by_name[name] = _withdraw(result, doubt)
     return list(by_name.values())
+
+
+def _unreadable_clocks(result: CheckResult, field: str, trace: Trace) -> Iterator[Doubt]:
+    """Yields a doubt if a log records a logical clock, but none of its timestamps could be read."""
+    skipped = next((entry for entry in trace.set_aside.first if entry.field == field), None)
+    if skipped and field in ("lamport", "vclock") and field not in trace and not trace.run.claims:
+        reason = Statement(Why.INPUT_SKIPPED, f"no `{field}` could be read (first: {skipped.place}, {skipped.reason})")
+        yield Doubt(result, reason, ("record the timestamps as integers, or choose other checks with --check",))
 
 
 def _left_out(result: CheckResult, field: str, trace: Trace) -> Iterator[Doubt]:

@@ -67,6 +67,8 @@ def _wanted(name: str, kind: pa.DataType) -> pa.DataType | None:
         return pa.string()
     if field.type in (Type.INT, Type.TEXT_OR_INT) and types.is_floating(kind):  # pandas' integers with gaps
         return pa.int64()
+    if name in INSTANTS and is_text(kind) and not types.is_null(kind):  # as JavaScript writes 64-bit integers
+        return pa.int64()
     return None
 
 

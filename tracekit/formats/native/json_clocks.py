@@ -15,6 +15,7 @@ from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
 from tracekit.formats.json_columns import narrow
 from tracekit.formats.native.json_values import ARROW
+from tracekit.formats.numbers import parse_integer
 from tracekit.formats.tables.json_cells import Cells
 from tracekit.formats.vector_clocks import narrow_to_32_bits, read_usual_clocks
 from tracekit.kernels.engine import kernels
@@ -69,8 +70,10 @@ class Clocks:
         if batch is None:
             for place, value in enumerate(values):
                 if value is not None and self._batch([value]) is None:
-                    self.bad(self.count + place, value)
-                    values[place] = None
+                    values[place] = _with_integers(value)
+                    if self._batch([values[place]]) is None:
+                        self.bad(self.count + place, value)
+                        values[place] = None
             batch = self._batch(values)
         if batch is None:  # the batch mixes objects and lists
             self.batches += [b for value in values if (b := self._batch([value])) is not None]
@@ -198,6 +201,13 @@ def _as_lists(maps: list[_Maps], place: dict[str, int], at: str) -> tuple[NDArra
     ).lists(at)
     assert isinstance(lists.items, Column), "clocks are lists of numbers"
     return narrow(np.diff(lists.offsets)), narrow(lists.items.values)
+
+
+def _with_integers(clock: Any) -> Any:
+    """Parses entries such as ``"3"`` and ``3.0``. One that is not an integer becomes None."""
+    if isinstance(clock, dict):
+        return {name: parse_integer(entry) for name, entry in clock.items()}
+    return list(map(parse_integer, clock)) if isinstance(clock, list) else clock
 
 
 def _are_timestamps(numbers: Iterable[Any]) -> bool:
