@@ -193,7 +193,7 @@ def test_lines_of_json(tracekit: Run, tmp_path: Path) -> None:
     wrong: list[Any] = [
         {"process": "a", "seq": 1, "kind": "internal", "lamport": -1},
         {"process": "b", "seq": 1, "kind": "bogus"},
-        {"process": 5, "kind": "send", "seq": 0},
+        {"process": [5], "kind": "send", "seq": 0},
         {"process": "b", "seq": 2, "kind": "internal", "lamport": 2**64},
         {"process": "b", "seq": 3, "kind": "internal", "vclock": {"a": 1, "b": -1}},
         {"process": "b", "seq": 4, "kind": "internal", "vclock": {"a": 2**63}},

@@ -19,7 +19,7 @@ from tests.inputs.support import events
 from tracekit.cli.main import main, tracekit_command
 from tracekit.cli.output import emit
 
-PACKAGE = Path(tracekit.__file__).parent
+PACKAGE = Path(__file__).parents[2] / "tracekit"
 NAME = "::error::##[error]##vso[x]##teamcity[y]"
 FILE = "##[error].jsonl"
 COMMAND = re.compile(r"(?m)^\s*::[a-z]|##(?:vso|teamcity)?\[")

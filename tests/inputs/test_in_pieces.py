@@ -87,7 +87,9 @@ def _logs_of_cases() -> dict[Path, list[str]]:
 
 
 @pytest.mark.slow
-def test_the_cases_at_random_cuts() -> None:
+def test_the_cases_at_random_cuts(monkeypatch: pytest.MonkeyPatch) -> None:
+    for reader in ("log", "history"):  # Only whole files get the times that order them among other files.
+        monkeypatch.setattr(f"tracekit.formats.jepsen.{reader}.with_logger_times", lambda trace, lines, **_: trace)
     compared, doubted = 0, set()
     for path, formats in _logs_of_cases().items():
         try:

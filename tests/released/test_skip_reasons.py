@@ -19,10 +19,12 @@ PACKAGE = Path(tracekit.__file__).parent
 PINNED = json.loads(Path(__file__).with_name("skip-reasons.json").read_text("utf-8"))
 ENDINGS = ["if that means nil, add `nil = true` to `*` in *"]
 """What takes the place of the star at the end of two sentences."""
+RETIRED = {"not CSV"}
+"""Only stored traces have it. It stood for a cell of more than 128 KiB, which is no longer a limit."""
 READERS = ("analysis/follow", "base", "formats", "inputs", "mappings", "trace")
 REASON_POSITIONS = {
     "SetAside": 1, "rejects.add": 1, "rejects.add_many": 1, "ledger.add": 1, "rows.skip": 1, "log.rows": 1,
-    "log.fields": 1, "self._skip": 1, "self._reject": 1, "_select_lines": 4,
+    "log.fields": 1, "self._skip": 1, "self._reject": 1, "_skip_lines": 4, "skip_rows": 3, "keep_rows": 3,
 }  # fmt: skip
 """The functions that record skipped input, and which of their arguments is the reason."""
 
@@ -62,7 +64,7 @@ def test_every_sentence_keeps_its_code():
 @pytest.mark.slow
 def test_no_reader_has_reworded_a_sentence():
     written = {sentence(node) for module in modules() for node in ast.walk(module)}
-    assert {*PINNED, *ENDINGS} - written == set()
+    assert {*PINNED, *ENDINGS} - written == RETIRED
 
 
 @pytest.mark.slow
