@@ -223,7 +223,12 @@ class Ledger(Rejects):
         return isin(lines, [line for skipped in self.skipped if skipped.field is None for line in skipped.lines])
 
     def _mark(self, lines: Numbers, status: int) -> None:
-        places = np.asarray(lines, np.int64) - self.offset
+        numbers = np.asarray(lines, np.int64)
+        are_consecutive = len(numbers) and numbers[-1] - numbers[0] == len(numbers) - 1
+        if are_consecutive and numbers[0] >= self.offset and (numbers[1:] > numbers[:-1]).all():
+            self.status[numbers[0] - self.offset :][: len(numbers)] = status
+            return
+        places = numbers - self.offset
         if places.min(initial=0) < 0 or places.max(initial=0) >= len(self.status):
             places = places[(places >= 0) & (places < len(self.status))]
         self.status[places] = status

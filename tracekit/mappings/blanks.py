@@ -204,7 +204,10 @@ class Blanks:
         if "key" not in columns:
             return np.zeros(len(calls), np.bool_)
         blank = calls & ~columns["key"].present & self.presence["key"].applies
-        excerpt, lines = self.guesses.excerpt, self.table.lines
+        excerpt = self.guesses.excerpt
+        if not excerpt.is_piece and not blank.any():
+            return blank
+        lines = self.table.lines
         blank &= excerpt.tally("keyless", lines[blank]) * 2 <= excerpt.tally("calls", lines[calls])
         reason = f"the call has no key; give it one with `absent` in {self.mapping.title}"
         return self._reject(blank, reason, "key" if "kind" in columns else None)

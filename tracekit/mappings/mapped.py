@@ -188,7 +188,11 @@ def _apply(path: Path, guesses: Guesses, table: Table, rejects: Ledger, headers:
 
 def _events(columns: dict[str, Values], sources: Sequence[Source], *, alone: bool) -> Events:
     """Returns the events of an [event] table. Unless it is `alone`, rows without a process or kind are omitted."""
-    places = np.flatnonzero(alone | (columns["process"].present & columns["kind"].present))
+    places = (
+        np.arange(len(columns["kind"]))
+        if alone
+        else np.flatnonzero(columns["process"].present & columns["kind"].present)
+    )
     events = Events(places, {target: values if alone else values.take(places) for target, values in columns.items()})
     return reduce(Events.for_each, [source.target for source in sources if source.each], events)
 
@@ -352,11 +356,12 @@ class _Reader:
         for name, wanted in source.when.items():
             self.table.comparisons.append((f"when.{name}", wanted, self.table.column(name)))
             applies &= self.table.column(name).matching(wanted)
-        passed_over = found & ~applies
+        passed_over = found & ~applies if source.when else np.zeros(len(values), np.bool_)
         for name, unwanted in source.unless.items():
             excluded = self.table.column(name).matching(unwanted)
             applies, passed_over = applies & ~excluded, passed_over & ~excluded
-        presence = Presence(applies, found & applies, passed_over)
+        found &= applies
+        presence = Presence(applies, found, passed_over)
         if earlier := self.presence.get(source.target):
             presence = Presence(*map(np.logical_or, presence, earlier))
         self.presence[source.target] = presence

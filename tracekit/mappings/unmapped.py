@@ -86,9 +86,12 @@ def keep_understood(events: Events, table: Table, mapping: MappingFile, ledger: 
     named = columns["process"].present & ~columns["process"].among(("",))
     valid = named & columns["kind"].among(KINDS)
     content = valid & with_content(columns)
+    if content.all() and UNFITTED not in table.columns and _rows_with(events.rows, size).all():
+        ledger.use(table.lines)
+        return events
     unfitted = table.columns[UNFITTED].present if UNFITTED in table.columns else np.zeros(size, np.bool_)
-    has_event = _rows_with(events.rows if valid.all() else events.rows[valid], size)
-    has_content = has_event.copy() if content.all() else _rows_with(events.rows[content], size)
+    has_event = _rows_with(events.rows[valid], size)
+    has_content = _rows_with(events.rows[content], size)
     if any(source.target == "transaction" for source in mapping.operation):
         has_event |= apply(table, [source for source in mapping.operation if source.target == "f"])["f"].present
         has_content |= has_event
