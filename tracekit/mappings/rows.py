@@ -172,7 +172,9 @@ def _read_json(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> T
 def _skip_other_lines(lines: Int64, texts: pa.Array, may_be_torn: bool, rejects: Rejects) -> None:
     """Records the lines that are not JSON objects. may_be_torn: the last one hides nothing if it is half a record."""
     is_torn = np.zeros(len(lines), np.bool_)
-    is_torn[-1] = may_be_torn and is_start_of_object(texts[-1].as_py())
+    last = texts[-1].as_py()
+    shows_response = re.search(r'(?i):\s*"(?:ok|fail)', last) is not None  # Its result may be the violation.
+    is_torn[-1] = may_be_torn and is_start_of_object(last) and not shows_response
     is_value = matching(texts, JSON_VALUE)
     is_other = matching(texts, r"\S") & ~is_value & ~is_torn
     rejects.doubt(lines[is_other | (is_value & ~matching(texts, r"^\s*\["))])

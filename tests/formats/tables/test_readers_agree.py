@@ -128,3 +128,16 @@ def test_a_carriage_return_inside_a_row_never_hides_it():
     assert tracekit.analyze("run", format="m.toml").exit_code == 1
     save({"run": plain.replace("invoke,read", "invok\te,r\read")})
     assert [tracekit.analyze("run", format=reader).exit_code for reader in ("tracekit-csv", "m.toml")] == [3, 3]
+
+
+def test_a_mapped_log_does_not_pass_if_its_torn_last_line_shows_a_response():
+    fresh_read = SPELLINGS["jsonl"](False)["plain"]
+    stale_read = "".join(SPELLINGS["jsonl"](True)["plain"].splitlines(keepends=True)[-2:])
+    save({"run": fresh_read + stale_read.removesuffix("}\n"), "m.toml": MAPPINGS["jsonl"]})
+    assert tracekit.analyze("run", format="m.toml").exit_code == 3
+
+
+def test_a_first_row_of_words_in_brackets_is_not_a_row_of_units():
+    mapping = '[csv]\n[event]\nprocess = "thread"\nkind = { constant = "internal" }\nname = "step"\n'
+    save({"run": "thread,step,note\n[main],[lock],\n[main],[unlock],\n", "m.toml": mapping})
+    assert len(tracekit.read_trace("run", "m.toml")) == 2

@@ -195,9 +195,8 @@ def split_rows(piece: Piece, header: Header, source: str) -> tuple[pa.Table, Int
 def _is_row_of_units(cells: list[str]) -> bool:
     """Whether a row below the header only completes it. An event would have a name or a number."""
     filled = [cell.strip() for cell in cells if cell.strip(" -")]
-    are_bracketed = all(re.fullmatch(r"\([^\d\"]+\)|\[[^\d\"]+\]", cell) for cell in filled)
-    are_times = all(re.fullmatch(UNIT_NAME, cell) for cell in filled)
-    return any(cells) and len(filled) < len(cells) and (are_bracketed or are_times)
+    are_units = all(re.fullmatch(UNIT_NAME, cell) for cell in filled)
+    return any(cells) and len(filled) < len(cells) and are_units
 
 
 def _with_texts(piece: Piece, lines: Int64) -> list[tuple[int, str]]:
