@@ -21,8 +21,9 @@ from tracekit.inputs.in_pieces.block import Block
 from tracekit.inputs.in_pieces.context import first_and_last
 from tracekit.inputs.in_pieces.dialect import Dialect, Reading, doubt, event_lines
 from tracekit.inputs.in_pieces.totals import SO_FAR
+from tracekit.mappings.building import OP_NAME
 from tracekit.mappings.channels import SENDER
-from tracekit.mappings.mapped import OP_NAME, read_with
+from tracekit.mappings.mapped import read_with
 from tracekit.mappings.mapping import MappingFile
 from tracekit.trace.columns import Column, numbers_of
 from tracekit.trace.guesses import PASS, Alternative, Guess

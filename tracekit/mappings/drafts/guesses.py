@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from functools import cache, partial, reduce
+from functools import cache, reduce
 from operator import getitem
 from typing import Any
 
@@ -18,8 +18,8 @@ from tracekit.formats.numbers import (
     may_have_separators,
     notation_of,
 )
-from tracekit.formats.times import NO_TIME, nanoseconds, without_exponent
-from tracekit.formats.values import Values
+from tracekit.formats.time_spellings import TIMES, unit_of_times
+from tracekit.formats.times import NO_TIME, without_exponent
 from tracekit.formats.words import WORDS, split_words
 
 
@@ -164,27 +164,6 @@ def rank(path: str, role: str) -> int | None:
 
 NOT_MEASURED = re.compile(f"{FORMULA_ERROR}|{UNIT_NAME}")
 """Matches a spreadsheet's error, or a cell in a row of units."""
-TIMES = (
-    *((rf"{date}\d\d?:\d\d:\d\d{digits} [AP]M", f"{day}%I:%M:%S{fraction} %p")
-      for date, day in ((r"\d{4}-\d\d-\d\d ", "%Y-%m-%d "), ("", ""))
-      for digits, fraction in ((r"\.\d+", ".%f"), ("", ""))),
-    (r"\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z| UTC| ?[+-]\d\d(?::?\d\d)?(?: [A-Z]{2,3}T| UTC)?)?",
-     "iso"),
-    (r"\d\d/[A-Z][a-z]{2}/\d{4}:\d\d:\d\d:\d\d [+-]\d{4}", "%d/%b/%Y:%H:%M:%S %z"),
-    *((rf"\d\d?{look}\d{{4}} \d\d?:\d\d:\d\d{digits}", f"{day}%Y %H:%M:%S{fraction}")
-      for look, day in ((r"\.\d\d?\.", "%d.%m."), (r"-\d\d-", "%d-%m-"), (r"/\d\d?/", "%m/%d/"), (r"/\d\d?/", "%d/%m/"),
-                        (" [A-Z][a-z]{2} ", "%d %b "))
-      for digits, fraction in ((r"\.\d+", ".%f"), (r",\d+", ",%f"), ("", ""))),
-    (r"[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d\.\d+", "%b %d %H:%M:%S.%f"),
-    (r"[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d", "%b %d %H:%M:%S"),
-    (r"\d{4} \d\d:\d\d:\d\d\.\d+", "%m%d %H:%M:%S.%f"),
-    (r"\d\d:\d\d:\d\d\.\d+", "%H:%M:%S.%f"),
-    (r"\d\d:\d\d:\d\d,\d+", "%H:%M:%S,%f"),
-    (r"\d\d:\d\d:\d\d", "%H:%M:%S"),
-    (r"1[2-9]\d{8}(?:\.\d+)?", "s"), (r"1[2-9]\d{11}(?:\.\d+)?", "ms"),  # since 1970, for the years 2008 to 2033
-    (r"1[2-9]\d{14}", "us"), (r"1[2-9]\d{17}", "ns"),
-)  # fmt: skip
-"""The formats of times, each with the `unit` that a mapping uses for it."""
 
 
 def is_since_1970(number: str) -> bool:
@@ -204,9 +183,8 @@ def plain_numbers(texts: Iterable[str]) -> list[str]:
 def unit_of(path: str, texts: Iterable[str]) -> str | None:
     """Returns the unit of a column of times or durations, or None if its values are neither."""
     sample = plain_numbers(texts)[:50]
-    units = [unit for look, unit in TIMES if sum(bool(re.fullmatch(look, t)) for t in sample) > 0.8 * len(sample)]
-    if units:
-        return min(units, key=partial(_misfit, sample)) if len(units) > 1 else units[0]
+    if unit := unit_of_times(sample):
+        return unit
     numbers = [text for text in sample if re.match(r"-?\d+([.,]\d+)? ?([a-zµ][a-zµ\d.]*)?$", text)]
     has_one_odd_cell = len(sample) - 1 == len(numbers) > 0 and is_named(path, "start", "end", "duration", "time")
     if len(numbers) <= 0.9 * len(sample) and not has_one_odd_cell:
@@ -215,10 +193,3 @@ def unit_of(path: str, texts: Iterable[str]) -> str | None:
         return unit_of(path, numbers)
     last = words(path)[-1:] or [""]
     return UNIT_WORDS.get(last[0], "ns" if all(text.isdecimal() for text in numbers) else "s")
-
-
-def _misfit(texts: list[str], unit: str) -> tuple[int, int]:
-    """3/4 may be in March or in April. In the right order, all dates exist and lie closest together."""
-    times = nanoseconds(Values.of_texts(pa.array(texts)), unit)
-    known = times.drop_null().to_pylist() or [0]
-    return times.null_count, max(known) - min(known)

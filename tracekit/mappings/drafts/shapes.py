@@ -6,7 +6,8 @@ import re
 from collections import Counter
 from collections.abc import Sequence
 
-from tracekit.mappings.drafts.guesses import TIMES, any_of, is_named, outcome_of, printed_structures
+from tracekit.formats.time_spellings import TIMES
+from tracekit.mappings.drafts.guesses import any_of, is_named, outcome_of, printed_structures
 from tracekit.mappings.rows import PAIRS
 
 PROCESS = r"[A-Za-z]+[-_]?\d{1,3}"

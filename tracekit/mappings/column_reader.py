@@ -1,0 +1,324 @@
+"""Computes the columns of a trace from the table of a log, as a mapping's sources say."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Sequence
+from functools import reduce
+from itertools import chain
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import order_by
+from tracekit.base.exact_json import Numeral, whole
+from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.numbers import parse_float, parse_integer, parse_integers, without_separators
+from tracekit.formats.tables.table import Table
+from tracekit.formats.tallies import CARRIED, Tally
+from tracekit.formats.text import (
+    Rejects,
+)
+from tracekit.formats.times import UNITS, as_typed, nanoseconds, resolution, zones_of
+from tracekit.formats.values import Values, are_int64, label, parse
+from tracekit.formats.vector_clocks import parse_clock
+from tracekit.mappings.blanks import Blanks, Presence
+from tracekit.mappings.channels import LISTED, channel_contents
+from tracekit.mappings.guessing import Guesses
+from tracekit.mappings.mapping import MappingFile, Source, braces
+from tracekit.mappings.patterns import Pattern
+from tracekit.mappings.timing import (
+    INSTANTS,
+    doubt_rounded_times,
+    guess_unit,
+    without_formula_errors,
+    written_times,
+)
+from tracekit.trace.columns import numbers_of
+from tracekit.trace.schema import FIELD, KINDS, Type
+from tracekit.trace.vectors import VECTORS
+from tracekit.vocabulary import domain_fields
+
+TIMES = ("time_ns", "true_time_ns")
+TIME_TARGETS = (*TIMES, "start", "end", "duration")
+VALUE_TARGETS = ("value", "argument", "answer")
+
+
+class ColumnReader:
+    """Computes the trace's columns from a table, and records the values that do not fit as skipped."""
+
+    def __init__(self, table: Table, rejects: Rejects, guesses: Guesses | None = None) -> None:
+        self.table, self.rejects, self.guesses = table, rejects, guesses
+        self.excerpt = guesses.excerpt if guesses else Excerpt()
+        self.assumed: list[str] = []
+        self.carried_sources: Counter[str] = Counter()
+        self.resolutions: dict[str, int] = {}  # the precision of each column of times, in ns
+        self.zones: set[int | None] = set()
+        self.presence: dict[str, Presence] = {}
+        self.states_nil = False
+
+    def calls_or_events(self, sources: Sequence[Source]) -> dict[str, Values]:
+        """Returns the columns of one table of the mapping. They are empty in the rows that its `only` leaves out."""
+        if not sources[0].only:
+            return self._calls_or_events(sources)
+        whole = self.table
+        rows = whole.matching(sources[0].only)
+        if not rows.any():
+            return {source.target: Values.absent(len(whole)) for source in sources}
+        self.table = whole.select(rows)
+        columns = self._calls_or_events(sources)
+        self.table = whole
+        return {target: values.spread(rows) for target, values in columns.items()}
+
+    def _calls_or_events(self, sources: Sequence[Source]) -> dict[str, Values]:
+        """Calls that lack a value are not understood."""
+        assert self.guesses is not None, "a whole mapping is being applied"
+        self.presence = {}
+        columns = self.columns(sources)
+        blanks = Blanks(self.table, self.presence, self.rejects, self.guesses)
+        if sources is self.guesses.mapping.operation:
+            columns = blanks.of_operations(columns)
+        elif "f" in columns and "txn" not in columns:
+            columns = blanks.of_events(columns)
+        self.states_nil |= blanks.states_nil
+        return columns
+
+    def columns(self, sources: Sequence[Source]) -> dict[str, Values]:
+        """Returns the log's values by column of the trace."""
+        columns: dict[str, Values] = {}
+        for source in sorted(sources, key=lambda source: source.carry):
+            values = self.read(source)
+            if source.carry:
+                before = columns.get("process") if source.target != "process" else None
+                values = self.carry_forward(source, values, before)
+            columns[source.target] = columns[source.target].or_else(values) if source.target in columns else values
+        return columns
+
+    def read(self, source: Source) -> Values:
+        """Computes one source, applying its options in the order in which the page on mappings lists them."""
+        values = self.select(source)
+        applies, found = np.ones(len(values), np.bool_), values.present
+        if source.pattern is not None:
+            values = _first_captures(source.pattern, values)
+        if source.base is not None or source.bits is not None:
+            values = self.transform(
+                source, values, lambda item: _unpack(item, source.base or 10, source.bits), "not a number"
+            )
+        if source.values is not None:
+            values = self.translate(source, values)
+        if source.absent is not None:
+            values = values.or_else(Values.constant(source.absent, len(values)))
+        for name, wanted in source.when.items():
+            self.table.comparisons.append((f"when.{name}", wanted, self.table.column(name)))
+            applies &= self.table.column(name).matching(wanted)
+        passed_over = found & ~applies if source.when else np.zeros(len(values), np.bool_)
+        for name, unwanted in source.unless.items():
+            excluded = self.table.column(name).matching(unwanted)
+            applies, passed_over = applies & ~excluded, passed_over & ~excluded
+        found &= applies
+        presence = Presence(applies, found, passed_over)
+        if earlier := self.presence.get(source.target):
+            presence = Presence(*map(np.logical_or, presence, earlier))
+        self.presence[source.target] = presence
+        return self.convert_type(source, values.only(applies))
+
+    def select(self, source: Source) -> Values:
+        if source.constant is not None:
+            return Values.constant(source.constant, len(self.table))
+        if source.members:
+            return Values.listed([self.column(member) for member in source.members])
+        return reduce(Values.or_else, map(self.column, source.columns))
+
+    def column(self, name: str) -> Values:
+        """Returns a column, or fills in a string with columns in braces. A row that lacks one has no value."""
+        parts = braces(name)
+        if len(parts) == 1 or (name in self.table.columns and self.table.columns[name].present.any()):
+            return self.table.column(name)
+        return Values.joined([self.table.column(p).texts() if k % 2 else p for k, p in enumerate(parts) if k % 2 or p])
+
+    def transform(self, source: Source, values: Values, change: Callable[[Any], Any], reason: str) -> Values:
+        """Applies a function to each distinct value, and skips the values for which it raises."""
+        items: list[Any] = []
+        for item in values.items:
+            try:
+                items.append(change(item))
+            except (ValueError, TypeError, OverflowError, RecursionError):
+                items.append(None)
+        return self.replace_values(source, values, items, reason)
+
+    def replace_values(self, source: Source, values: Values, items: list[Any] | pa.Array, reason: str) -> Values:
+        """Replaces the distinct values, and records those that become None as skipped."""
+        if isinstance(items, pa.Array) and not items.null_count:
+            return Values(values.codes, items)
+        items = items if isinstance(items, list) else items.to_pylist()
+        bad = np.array([*(item is None for item in items), False])[values.codes]
+        rows = np.flatnonzero(bad)
+        for line, row in zip(self.table.lines[rows].tolist(), rows.tolist(), strict=True):
+            self.rejects.add(line, reason, values.labels[values.codes[row]], source.target)
+        return Values.of(values.codes, items)
+
+    def translate(self, source: Source, values: Values) -> Values:
+        assert source.values is not None, "asked for only then"
+        self.table.comparisons.append((f"{source.target}.values", source.values, values))
+        # a row of unknown kind is skipped later, as a whole
+        kept = source.keep or (source.target == "kind" and source.default is None)
+        items = [
+            source.values.get(text, item if kept else source.default)
+            for text, item in zip(values.labels, values.items, strict=True)
+        ]
+        return self.replace_values(source, values, items, f"a value of {source.target} is not listed in `values`")
+
+    def convert_type(self, source: Source, values: Values) -> Values:
+        """Converts the values to the type that the trace requires."""
+        target = source.target
+        if target in TIME_TARGETS or source.unit not in ("", "ns"):
+            return self.convert_times(source, values)
+        wanted = type_of(target)
+        if target in ("process", "kind", "f"):
+            wanted = Type.TEXT
+        if target == "kind" and source.values is None and values.is_text:
+            return _fold_kinds(values)
+        if wanted is None and target not in VALUE_TARGETS and isinstance(values.distinct, list):
+            return values.map(lambda item: whole(item) if isinstance(item, Numeral) else item)
+        if wanted is None or _fits(wanted, values):
+            return values
+        if wanted in (Type.INT, Type.FLOAT) and values.is_text:
+            values = Values(values.codes, without_separators(values.distinct, self.table.notation))
+        if wanted is Type.INT and values.is_text and (numbers := parse_integers(values.distinct)) is not None:
+            return Values(values.codes, numbers)
+        convert = {**dict.fromkeys(VECTORS, parse_clock), LISTED: channel_contents}.get(target, _CONVERT[wanted])
+        return self.transform(source, values, convert, f"not of type {wanted}")
+
+    def convert_times(self, source: Source, values: Values) -> Values:
+        target, unit = source.target, source.unit or "ns"
+        values = written_times(values, self.table, self.guesses) if UNITS.get(unit) else as_typed(values, None)
+        if self.guesses and target in INSTANTS:
+            doubt_rounded_times(source, values, self.guesses)
+        if self.guesses and _ends_call(source, self.guesses.mapping):
+            lines = self.rejects.line_of(self.table.lines)
+            values = without_formula_errors(values, lines, self.rejects.source, self.guesses)
+        step = resolution(values, unit) if source.constant is None else 1
+        if self.excerpt.is_piece and len(values.distinct):  # A few lines may all have round times.
+            finest, name = self.excerpt.memory.setdefault("resolutions", {}), f"{target}:{source.columns}"
+            step = finest[name] = min(step, finest.get(name, step))
+        self.resolutions[target] = max(step, self.resolutions.get(target, 1))
+        if target in INSTANTS:
+            self.zones |= zones_of(values, unit)
+        if self.guesses:
+            guess_unit(source, values, self.guesses)
+        zone = self.guesses.mapping.zone if self.guesses and target in INSTANTS else None
+        return self.replace_values(source, values, nanoseconds(values, unit, zone), "not a time")
+
+    def carry_forward(self, source: Source, values: Values, process: Values | None) -> Values:
+        """Fills each row without a value from the previous row of its process.
+
+        A domain's field is state, which may have changed unrecorded. So it is carried only if the next recorded value
+        is the same, or there is none.
+        """
+        of = np.zeros(len(values), np.int32) if process is None else process.codes
+        order = order_by(of)
+        codes, places = values.codes[order], np.arange(len(values))
+        first = np.searchsorted(of[order], of[order])
+        last = np.maximum.accumulate(np.where(codes >= 0, places, -1))
+        known = last >= first
+        if "." in source.target:
+            following = np.minimum.accumulate(np.where(codes >= 0, places, len(codes))[::-1])[::-1]
+            ends = np.searchsorted(of[order], of[order], side="right")
+            alike = np.append(numbers_of(pa.array(values.labels, pa.string()).dictionary_encode().indices), -1)[codes]
+            known &= (following >= ends) | (alike[np.minimum(following, len(codes) - 1)] == alike[last])
+        filled = np.empty_like(values.codes)
+        filled[order] = np.where(known, codes[last], codes)
+        lines = self.table.lines
+        number = int(((filled != values.codes) & self.excerpt.owns(lines)).sum())
+        if self.excerpt.is_piece:
+            origins = lines.copy()
+            origins[order[known]] = lines[order[last[known]]]
+            self.excerpt.needs.append((lines, origins))
+            given = np.flatnonzero(values.present & (lines < self.excerpt.own.stop))[::-1]
+            self.excerpt.keep += lines[given[np.unique(of[given], return_index=True)[1]]].tolist()
+        tally = Tally(CARRIED, source.target, self.carried_sources[source.target])
+        self.carried_sources[source.target] += 1
+        if number:
+            self.assumed.append(tally.statement(number))
+        return Values(filled, values.distinct)
+
+
+def _ends_call(source: Source, mapping: MappingFile) -> bool:
+    """Whether a source is needed only for the end of a call, since its start is logged."""
+    return source.target in ("end", "duration") and any(other.target == "start" for other in mapping.operation)
+
+
+def _fold_kinds(words: Values) -> Values:
+    """Reads ``INVOKE`` as ``invoke``. If ``INFO`` is the only such word, it is the level of a message."""
+    if {word.lower() for word in words.labels if word not in KINDS} & KINDS.keys() <= {"info"}:
+        return words
+    return words.map(lambda word: word.lower() if word.lower() in KINDS else word)
+
+
+def type_of(target: str) -> Type | None:
+    """Returns the type that a column must have, or None if its values decide."""
+    field = FIELD.get(target) or domain_fields().get(target)
+    free = field is None or field.type is Type.TEXT_OR_INT or target == "op"
+    return None if free or field is None else field.type
+
+
+def _fits(wanted: Type, values: Values) -> bool:
+    """Whether the values already have the type."""
+    if isinstance(values.distinct, list):
+        if set(map(type, values.distinct)) != {list}:
+            return not values.distinct
+        members = list(chain.from_iterable(values.distinct))
+        kinds = set(map(type, members))
+        of_texts = wanted is Type.TEXTS and kinds <= {str}
+        return of_texts or (wanted is Type.VECTOR and kinds <= {int} and are_int64(members))
+    is_int = pa.types.is_integer(values.distinct.type)
+    return (wanted is Type.TEXT and values.is_text) or (wanted is Type.INT and is_int) or not len(values.distinct)
+
+
+def _integer(value: Any) -> int:
+    if (number := parse_integer(value)) is None:
+        raise ValueError(value)
+    return number
+
+
+def _boolean(value: Any) -> bool:
+    if value in ("true", "false"):
+        return bool(value == "true")
+    if type(value) is not bool:
+        raise ValueError(value)
+    return value
+
+
+def _unpack(value: Any, base: int, bits: tuple[int, int] | None) -> int:
+    """Parses a number in a base, and extracts a range of its bits if one is given."""
+    number = int(value, base) if isinstance(value, str) else _integer(value)
+    return number if bits is None else (number >> bits[0]) & ((1 << (bits[1] - bits[0] + 1)) - 1)
+
+
+def _list_of(convert: Callable[[Any], Any]) -> Callable[[Any], list[Any]]:
+    def lists(value: Any) -> list[Any]:
+        value = parse(value) if isinstance(value, str) else value
+        if not isinstance(value, list):
+            raise ValueError(value)
+        return [convert(item) for item in value]
+
+    return lists
+
+
+_CONVERT: dict[Type, Callable[[Any], Any]] = {
+    Type.TEXT: label,
+    Type.INT: _integer,
+    Type.FLOAT: parse_float,
+    Type.BOOL: _boolean,
+    Type.VECTOR: _list_of(_integer),
+    Type.TEXTS: _list_of(label),
+}
+
+
+def _first_captures(pattern: Pattern, values: Values) -> Values:
+    """Returns each value's first capture that is not empty."""
+    groups = pattern.extract(values.distinct if values.is_text else pa.array(values.labels, pa.string())).flatten()
+    cut = Values.of_texts(pc.coalesce(*(pc.if_else(pc.equal(group, ""), None, group) for group in groups)))
+    return Values(np.append(cut.codes, np.int32(-1))[values.codes], cut.distinct, unique=True)
