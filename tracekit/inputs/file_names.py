@@ -17,14 +17,12 @@ from tracekit.inputs.near_traces import readers_of
 from tracekit.inputs.readers import is_mapping, mapping_in, with_file_names
 from tracekit.inputs.rotation import DATE, has_live_file, named_alike
 from tracekit.inputs.series import follow_each_other
-from tracekit.mappings.rows import FILE, stem
+from tracekit.mappings.rows import EXTENSIONS, FILE, stem
 from tracekit.mappings.shipped import FOLDER, FORMATS
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.join import first_seqs
 from tracekit.trace.trace import Trace
 
-EXTENSIONS = r"(?<=.)\.(?:log|txt|(?:std)?(?:out|err)|jsonl?|ndjson|[ct]sv|parquet|gz|zst|xz|bz2|lz4)(?![A-Za-z]).*"
-"""Matches a usual extension, and whatever rotation or compression has added to it."""
 TIMESTAMP = rf"[._-]?(?:\d{{10,}}|{DATE})"
 
 

@@ -13,6 +13,7 @@ from tracekit.inputs.series import follow_each_other
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.join import first_seqs
+from tracekit.trace.run import UNLINKED
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 
@@ -93,6 +94,8 @@ def is_mapped(log: Trace) -> bool:
     """Whether it is a program's own log, which a mapping has read."""
     from tracekit.mappings.shipped import FORMATS
 
+    if UNLINKED in log.run.other:
+        return True
     shipped = {format.name for format in FORMATS}
     return any(one.reader in (DRAFTED, *shipped) or one.reader.endswith(".toml") for one in log.accounts)
 
@@ -129,6 +132,8 @@ def _mentioned_processes(log: Trace) -> frozenset[str]:
 
 def _are_contemporary(*logs: Trace) -> bool:
     """Whether the logs declare the same claims and model, and none ends long before another begins."""
+    if all(UNLINKED in log.run.other for log in logs):  # Their few events may well be hours apart.
+        return True
     # A draft's claims declare nothing. But a log without times would lose the order of its lines in a join.
     are_drafted = all("time_ns" in log and any(one.reader == DRAFTED for one in log.accounts) for log in logs)
     if len({(None if are_drafted else log.run.claims, log.run.model) for log in logs}) > 1:

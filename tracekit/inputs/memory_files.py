@@ -168,6 +168,7 @@ def _relocate(trace: Trace, name: str, origin: Origin) -> Trace:
     accounts = []
     for account in trace.accounts:
         located = replace(account, shapes=tuple(replace(shape, place=place(shape.place)) for shape in account.shapes))
+        located = replace(located, templates=tuple(replace(use, place=place(use.place)) for use in account.templates))
         if account.source == name:
             notes = (*account.notes, origin.note) if origin.note else account.notes
             located = replace(located, source=origin.title, unit=origin.unit or account.unit, notes=notes)

@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from tracekit.base.line_options import lines_of_format
 from tracekit.errors import TracekitError
 from tracekit.formats.format import Format
 from tracekit.formats.text import Clues, head_of, is_binary, read_bytes
@@ -26,8 +27,18 @@ Reading = Callable[[], list[Trace]]
 
 
 def is_mapping(format: str | None) -> bool:
-    """Whether a value of ``--from`` is a mapping's file."""
-    return bool(format and format.endswith(".toml"))
+    """Whether a value of ``--from`` is a mapping's file, or stands for the values of ``--line``."""
+    return bool(format and (format.endswith(".toml") or lines_of_format(format)))
+
+
+def has_lines(format: str | None) -> bool:
+    """Whether a value of ``--from`` says what lines mean. Raises TracekitError TK211 if one of them is invalid."""
+    try:
+        return bool(format and is_mapping(format) and mapping_in(format).lines)
+    except TracekitError as error:
+        if error.code == "TK211":
+            raise
+        return False  # Reading reports it for each file.
 
 
 class WithFileNames(str):
@@ -50,9 +61,10 @@ def file_names_of(format: str) -> Mapping[str, str]:
 
 def mapping_in(format: str) -> MappingFile:
     """Loads the mapping that ``--from`` names."""
-    from tracekit.mappings.mapping import load_mapping
+    from tracekit.mappings.mapping import load_mapping, mapping_of_lines
 
-    mapping = load_mapping(Path(str(format)))
+    lines = lines_of_format(format)
+    mapping = mapping_of_lines(lines) if lines else load_mapping(Path(str(format)))
     if file_names := file_names_of(format):
         return replace(mapping, layout=replace(mapping.layout, file_names=file_names))
     return mapping
@@ -104,7 +116,11 @@ def read_mapped(log: Path, mapping: MappingFile) -> list[Trace]:
     from tracekit.mappings.mapped import read_with
 
     refuse_known_binary(log, head_of(log))
-    return [read_with(log, mapping)]
+    if not mapping.lines:
+        return [read_with(log, mapping)]
+    from tracekit.mappings.lines.reader import read_described
+
+    return read_described(log, mapping)
 
 
 def read_known(log: Path, format: Format) -> list[Trace]:

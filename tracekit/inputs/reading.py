@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -12,6 +14,8 @@ from tracekit.formats.text import head_of
 from tracekit.inputs.containers import opened
 from tracekit.inputs.memory_files import MemoryPath, with_origin
 from tracekit.inputs.readers import (
+    file_names_of,
+    has_lines,
     is_mapping,
     mapping_in,
     read_log,
@@ -25,8 +29,10 @@ from tracekit.inputs.tables import as_file, is_trace, with_missing_parts, withou
 from tracekit.inputs.thread_order import in_vector_order
 from tracekit.inputs.wrappers import is_wrapped
 from tracekit.registry import format_of_folder
+from tracekit.trace.accounts import TemplateUse
 from tracekit.trace.parquet import MAGIC, Progress, read_encoded_table, read_parquet
 from tracekit.trace.repetitions import without_repetitions
+from tracekit.trace.run import UNLINKED
 from tracekit.trace.storage import as_path
 from tracekit.trace.trace import Trace
 
@@ -79,7 +85,34 @@ def read_traces(
             return owner.read(file)
         return read_traces(_only_recording(file), format, progress)
     traces = (with_origin(without_false_order(trace, file), file) for trace in _read_file(file, format, progress))
-    return [with_missing_parts(in_vector_order(trace), source) for trace in traces]
+    logs = [with_missing_parts(in_vector_order(trace), source) for trace in traces]
+    return _finish_described(file, logs, format) if logs and UNLINKED in logs[0].run.other else logs
+
+
+def _finish_described(file: Path, logs: list[Trace], format: str | Sequence[str] | None) -> list[Trace]:
+    """Links the runs of a file that is read by itself. One of several files has been given a name, and must wait."""
+    from tracekit.inputs.described import finish_run, require_matches
+
+    formats = [format] if isinstance(format, str) else list(format or ())
+    if any(map(file_names_of, formats)):
+        return logs if len(logs[0]) else _beside_described(file, logs[0])
+    if len(formats) == 1 and has_lines(formats[0]):
+        require_matches(mapping_in(formats[0]).lines, logs[0].accounts)
+    return list(map(finish_run, logs))
+
+
+def _beside_described(file: Path, empty: Trace) -> list[Trace]:
+    """Reads a file that no template matches in its own format, if it has one. It may be the clients' history."""
+    if empty.set_aside.count or any(account.used for account in empty.accounts):
+        return [empty]
+    with suppress(TracekitError):
+        uses = tuple(use for account in empty.accounts for use in account.templates)
+        return [_with_uses(trace, uses) for trace in read_traces(file)]
+    return [empty]
+
+
+def _with_uses(trace: Trace, uses: tuple[TemplateUse, ...]) -> Trace:
+    return replace(trace, accounts=tuple(replace(account, templates=uses) for account in trace.accounts))
 
 
 def existing(path: str | os.PathLike[str]) -> Path:
@@ -142,7 +175,7 @@ def read_with_best_format(file: Path, formats: Sequence[str], progress: Progress
     outcomes = try_each([partial(_read_file, file, name, progress) for name in formats])
     readings = {name: traces for name, traces in zip(formats, outcomes, strict=True) if isinstance(traces, list)}
     if readings:
-        best = min(readings, key=lambda name: (skipped_rows(readings[name]), -recorded_fields(readings[name])))
+        best = min(readings, key=lambda name: _rank(readings[name]))
         return best, readings[best]
     errors = (error for error in outcomes if isinstance(error, TracekitError))
     raise TracekitError(
@@ -150,6 +183,12 @@ def read_with_best_format(file: Path, formats: Sequence[str], progress: Progress
         found="\n".join(f"{name}: {error.summary}" for name, error in zip(formats, errors, strict=True)),
         help="give --from once for each kind of file",
     )  # fmt: skip
+
+
+def _rank(traces: Sequence[Trace]) -> tuple[bool, int, int]:
+    """Templates that match nothing skip nothing either."""
+    is_unmatched = all(UNLINKED in trace.run.other and not len(trace) for trace in traces)
+    return is_unmatched, skipped_rows(traces), -recorded_fields(traces)
 
 
 def stored_history(folder: Path) -> Path | None:

@@ -18,12 +18,12 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.logs import Logs, Origins
 from tracekit.inputs.paths import Files, find_files
-from tracekit.inputs.readers import MISFITS
+from tracekit.inputs.readers import MISFITS, has_lines, mapping_in, with_file_names
 from tracekit.inputs.reading import Reader, read_traces
 from tracekit.inputs.recognition import late_start
 from tracekit.inputs.settings import Settings
 from tracekit.trace.output import same_file
-from tracekit.trace.run import EXCERPT
+from tracekit.trace.run import EXCERPT, UNLINKED
 from tracekit.trace.trace import Trace
 
 ALWAYS_RECORDINGS = {".edn", ".jsonl", ".ndjson", ".parquet", ".pb"}
@@ -184,11 +184,27 @@ def _read_logs(
     failed: dict[str, TracekitError] = {}
     for formats, alike in by_format.items():
         about = {subject for path in alike for subject in config.settings(path).subjects}
-        some, errors = Logs(read, formats, join, files.named, about, in_parallel).read_all(alike)
+        reader = Logs(read, formats, join, files.named, about, in_parallel)
+        some, errors = _read_described(reader, alike) if any(map(has_lines, formats)) else reader.read_all(alike)
         logs |= some
         failed |= errors
     # Settings may declare only some logs of a run complete.
     return {log.declaring(config.settings(*own).complete, None): own for log, own in logs.items()}, failed
+
+
+def _read_described(reader: Logs, files: Mapping[str, Path]) -> tuple[Origins, dict[str, TracekitError]]:
+    """Reads files by their lines. Raises TracekitError TK212 or TK213, since a wrong template is wrong for them all."""
+    from tracekit.inputs.described import name_files, require_matches
+
+    names = name_files(files.values(), join=bool(reader.join))
+    formats = [with_file_names(format, names) if has_lines(format) else format for format in reader.formats]
+    logs, errors = replace(reader, formats=formats).read_all(files)
+    for error in errors.values():
+        if error.code == "TK213":
+            raise error
+    for format in filter(has_lines, formats if logs else ()):
+        require_matches(mapping_in(format).lines, (account for log in logs for account in log.accounts))
+    return logs, errors
 
 
 def _server_logs(failed: Mapping[str, TracekitError], files: Files, logs: Origins) -> dict[str, str]:
@@ -215,6 +231,14 @@ def _may_skip(path: str, error: TracekitError, files: Files, join: bool | None, 
 
 def _group(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]:
     """The logs of each run."""
+    if join is not False and any(UNLINKED in log.run.other for log in logs):
+        from tracekit.inputs.described import group_described
+
+        return group_described(logs, partial(_group_by_content, join=join, merge_spans=merge_spans))
+    return _group_by_content(logs, join, merge_spans)
+
+
+def _group_by_content(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]:
     if join is False or len(logs) < 2:
         return [{log: files} for log, files in logs.items()]
     if not join and (excerpts := {log: files for log, files in logs.items() if EXCERPT in log.run.other}):
@@ -275,6 +299,10 @@ def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
     # Joining looks again for absent processes and late starts, so this must be declared after it.
     complete = settings.complete and all(config.settings(file).complete for file in files)
     run = join_aligned(list(logs), is_asked=is_asked)
+    if UNLINKED in run.run.other:
+        from tracekit.inputs.described import finish_run
+
+        run = finish_run(run)
     if any(facts_of(phrase).get("unconfirmed") for phrase in run.inferred):
         from tracekit.mappings.drafts.choices import doubt_choices
 

@@ -23,6 +23,7 @@ from tracekit.formats.accounting import Ledger
 from tracekit.formats.jepsen import line_times
 from tracekit.formats.text import HEAD, Clues, head_of
 from tracekit.formats.tracing.span_files import merge_traced
+from tracekit.formats.values import Values
 from tracekit.inputs.aligning import align, time_range
 from tracekit.inputs.drafting import Drafted, draft_by_kind, unknown_sources
 from tracekit.inputs.memory_files import MemoryPath, with_origin
@@ -104,6 +105,8 @@ def _with_mapping(path: Path, mapping: MappingFile) -> list[Trace]:
     """Reads the lines in the form that the mapping fits best. It may well be written for the wrapper."""
     if mapping.unwrap is False or mapping.layout.keep_colours:
         return _as_it_is(path, mapping)
+    if mapping.lines:
+        return _with_lines(path, mapping)
     unwrap = cache(partial(Unwrapped, encoding=mapping.layout.encoding))
     in_utf8 = replace(mapping, layout=replace(mapping.layout, encoding=""))
 
@@ -119,6 +122,27 @@ def _with_mapping(path: Path, mapping: MappingFile) -> list[Trace]:
         scores = [_score(outcome) for outcome in try_each([partial(form, start) for form in forms])]
         forms = [forms[scores.index(max(scores))]] if max(scores)[0] else forms
     return _best([partial(form, path) for form in forms])
+
+
+def _with_lines(path: Path, mapping: MappingFile) -> list[Trace]:
+    """Each container or host is the process of its lines. A template may also have been copied with its wrapper."""
+    from tracekit.mappings.lines.reader import read_described
+    from tracekit.mappings.rows import without_extensions
+
+    unwrapped = Unwrapped(path, encoding=mapping.layout.encoding)
+    sources = unwrapped.sources
+    writers = Values.of(unwrapped.source_codes.astype(np.int32), list(sources))
+    if len(sources) == 1:
+        writers = Values.constant(mapping.layout.file_names.get(str(path), without_extensions(path)), len(writers))
+    in_utf8 = replace(mapping, layout=replace(mapping.layout, encoding=""))
+    read = partial(read_described, mapping=in_utf8, writers=writers)
+    traces = _together(unwrapped, sources, read, with_times=False)
+    if unwrapped.adds_times and not any("time_ns" in trace for trace in traces):
+        traces = _together(unwrapped, sources, read, with_times=True)
+    if mapping.unwrap or all(use.count for use in traces[0].accounts[0].templates):
+        return traces
+    wrapped = _as_it_is(path, mapping)
+    return max(traces, wrapped, key=lambda some: sum(bool(use.count) for use in some[0].accounts[0].templates))
 
 
 def _as_it_is(path: Path, mapping: MappingFile) -> list[Trace]:

@@ -36,7 +36,7 @@ def complete_channels(events: Events, mapping: MappingFile) -> Events:
         events = _collect_messages(events)
     columns = dict(events.columns)
     for target, per in {source.target: source.per for source in mapping.sources if source.per}.items():
-        columns[target] = _message_ids(columns, per) if target == "message" else _snapshot_ids(columns, target)
+        columns[target] = message_ids(columns, per) if target == "message" else _snapshot_ids(columns, target)
     return replace(events, columns=columns)
 
 
@@ -116,7 +116,7 @@ def _snapshot_ids(columns: Mapping[str, Values], target: str) -> Values:
     return Values(np.arange(len(number), dtype=np.int32), pa.array(number)).only(columns[target].present)
 
 
-def _message_ids(columns: Mapping[str, Values], per: str) -> Values:
+def message_ids(columns: Mapping[str, Values], per: str) -> Values:
     """Names a message ``a>b:value``, or ``a:value`` per sender. Its repeats get ``#2``, ``#3`` and so on."""
     value, sends = columns["message"], pa.array(columns["kind"].among(("send",)))
     own, other = columns["process"].texts(), columns.get("peer", Values.absent(len(value))).texts()

@@ -15,9 +15,10 @@ from contextlib import suppress
 from dataclasses import field, fields, replace
 from difflib import get_close_matches
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from tracekit.base.immutable import immutable_value
+from tracekit.base.line_options import OPTION
 from tracekit.base.nesting import NestingError, parse_shallow
 from tracekit.base.spelling import near_miss
 from tracekit.errors import TracekitError, nearest
@@ -30,9 +31,14 @@ from tracekit.trace.schema import FIELD, REQUIRED
 from tracekit.trace.subjects import CORE_SUBJECTS, about_subjects
 from tracekit.vocabulary.span import SPAN_ID
 
-TOP = ("absent", "csv", "date", "decimal", "drafted", "encoding", "event", "ignore", "in_order", "one_recorder", "only",
-       "operation", "otherwise", "patterns", "recognise", "run", "sequential", "servers", "spans",
+if TYPE_CHECKING:
+    from tracekit.mappings.lines.language import Line
+
+TOP = ("absent", "csv", "date", "decimal", "drafted", "encoding", "event", "ignore", "in_order", "lines",
+       "one_recorder", "only", "operation", "otherwise", "patterns", "recognise", "run", "sequential", "servers", "spans",
        "templates", "tests", "text", "unwrap", "zone")  # fmt: skip
+WITH_LINES = ("date", "drafted", "encoding", "in_order", "lines", "one_recorder", "run", "sequential", "unwrap", "zone")
+"""The keys that a mapping with [lines] can have."""
 MEANINGS = ("event", "one_recorder", "operation", "otherwise", "patterns", "run", "templates")
 """The keys that say what lines mean. An [[otherwise]] table has its own, and shares the others."""
 LIBRARY = Path(__file__).parent / "library"
@@ -244,6 +250,7 @@ class MappingFile:
     unwrap: whether the mapping is for the lines without their wrapper, such as Docker's. If None, both are tried.
     rivals: other subjects that the log may be about.
     tests: whether a test runner's headers separate the tests. subtests: whether weaker signs do too, on trial.
+    lines: what the lines of the log mean. Such a mapping has no `events` and no `operation`.
     """
 
     path: Path
@@ -265,6 +272,7 @@ class MappingFile:
     rivals: tuple[Rival, ...] = field(default=(), kw_only=True)
     tests: bool = field(default=False, kw_only=True)
     subtests: bool = field(default=False, kw_only=True)
+    lines: tuple[Line, ...] = field(default=(), kw_only=True)
 
     @property
     def name(self) -> str:
@@ -314,7 +322,23 @@ def parse_mapping(text: str, path: Path) -> MappingFile:
     return _Parser(path, text.splitlines()).mapping(json.loads(as_json))
 
 
+def mapping_of_lines(texts: Sequence[str]) -> MappingFile:
+    """Returns the mapping that some values of ``--line`` stand for. Raises TracekitError TK211."""
+    return MappingFile(Path(OPTION), Layout("text"), (), (), Run(), (), lines=_parse_lines(dict.fromkeys(texts, "")))
+
+
+def _parse_lines(places: Mapping[str, str]) -> tuple[Line, ...]:
+    from tracekit.mappings.lines.description import Description
+    from tracekit.mappings.lines.language import parse_line
+
+    lines = tuple(parse_line(text, place) for text, place in places.items())
+    Description(lines).validate()
+    return lines
+
+
 def _title(path: Path) -> str:
+    if path == Path(OPTION):
+        return "a mapping with these [lines]"
     return "the draft (`tracekit convert --infer` saves it)" if path == UNSAVED else path.name
 
 
@@ -336,7 +360,7 @@ class _Parser:
 
     def place(self, key: str) -> tuple[int, str]:
         """Returns the number and the text of the line that defines a key. The number is 0 if it is not found."""
-        name = f'"?{re.escape(key)}"?'
+        name = f"[\"']?{re.escape(key)}[\"']?"
         for number, line in enumerate(self.lines, 1):
             if key in line and re.match(rf"\s*{name}\s*=|\s*\[+\s*{name}\s*\]", line):
                 return number, line.strip()
@@ -358,7 +382,8 @@ class _Parser:
         for key in raw:
             if key not in TOP:
                 raise self.unknown("mappings have no key", key, self.at(key), TOP)
-        events = raw.get("event", [] if "operation" in raw else {})
+        described = self.table_of_lines(raw)
+        events = raw.get("event", [] if "operation" in raw or "lines" in raw else {})
         tables = events if isinstance(events, list) else [events]
         run, operation = raw.get("run", {}), raw.get("operation")
         for name, table in (*(("event", table) for table in tables), ("run", run), ("operation", operation or {})):
@@ -376,7 +401,9 @@ class _Parser:
             operation.setdefault("process", "@file")
         self.check_spelling(raw)
         others = list[OtherReading]()
-        asked = {sort: self.questions(sort, [*tables, operation or {}], others) for sort in ("unsure", "unread")}
+        asked = {
+            sort: self.questions(sort, [*tables, operation or {}, described], others) for sort in ("unsure", "unread")
+        }
         run = run | asked
         if misspelled := self.misspelled(operation or {}):
             run = run | {sort: [*run[sort], *misspelled] for sort in ("unsure", "unread")}
@@ -394,7 +421,33 @@ class _Parser:
             zone=self.zone(raw.get("zone")), in_order=self.flag("in_order", raw),
             sequential=self.flag("sequential", raw), harmless=harmless, unwrap=self.flag("unwrap", raw),
             servers=self.servers(raw, layout), rivals=tuple(self.rivals(raw)), tests=bool(self.flag("tests", raw)),
+            lines=self.meanings(described) if "lines" in raw else (),
         )  # fmt: skip
+
+    def table_of_lines(self, raw: Mapping[str, Any]) -> dict[str, Any]:
+        """Returns [lines], or an empty table. It replaces the other ways of saying what a line means."""
+        table = raw.get("lines", {})
+        if not isinstance(table, dict):
+            raise self.invalid("lines", table, '[lines] with entries such as "{process} leads term {term}" = "leader"')
+        for key in raw if "lines" in raw else ():
+            if key not in WITH_LINES:
+                summary = f"a mapping with [lines] cannot have `{key}`"
+                raise TracekitError("TK204", summary, at=self.at(key), want=", ".join(WITH_LINES))
+        return table
+
+    def meanings(self, table: Mapping[str, Any]) -> tuple[Line, ...]:
+        """Parses the entries of [lines]. One with an empty meaning is still to be filled in."""
+        places = {}
+        for template, meaning in table.items():
+            if not isinstance(meaning, str):
+                raise self.invalid(template, meaning, 'a verb in quotes, such as "leader"')
+            if meaning:
+                place = self.at(template) if self.place(template)[0] else f"{self.path}:  {template!r}"
+                places[f"{template} => {meaning}"] = place
+        if not places:
+            advice = "write a verb for each template that matters; tracekit explain lines lists them"
+            raise TracekitError("TK211", "no entry of [lines] has a meaning", at=self.at("lines"), help=advice)
+        return _parse_lines(places)
 
     def rivals(self, raw: Mapping[str, Any]) -> Iterator[Rival]:
         """Parses the [[otherwise]] tables."""
@@ -519,6 +572,8 @@ class _Parser:
             "filters": (*self.filters("only", raw), *self.filters("ignore", raw)),
             "templates": self.templates(raw), "notation": NOTATIONS.get(mark),
         }  # fmt: skip
+        if "lines" in raw:
+            return Layout("text", **shared)
         if "spans" in raw:
             if raw["spans"] != {} or any(kept.expression for kept in shared["filters"]):
                 raise self.invalid(

@@ -35,6 +35,8 @@ from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.trace import IGNORED, TORN
 
 FILE, PATH = "@file", "@path"
+EXTENSIONS = r"(?<=.)\.(?:log|txt|(?:std)?(?:out|err)|jsonl?|ndjson|[ct]sv|parquet|gz|zst|xz|bz2|lz4)(?![A-Za-z]).*"
+"""Matches a usual extension, and whatever rotation or compression has added to it."""
 PAIRS = "pairs"
 """The ``key=value`` pairs in a pattern's group of this name also become columns."""
 JSON_VALUE = rf'^\s*(?:\[\s*(?:[\[\]{{"]|{NUMBER}\s*,|{NUMBER}\s*\]\s*$)|(?:"[^"]*"|{NUMBER}|true|false|null)\s*$)'
@@ -100,6 +102,11 @@ def select_rows(table: Table, layout: Layout, file: Path, rejects: Rejects) -> T
 def stem(file: Path) -> str:
     """Returns a file's name without any extensions."""
     return re.sub(r"(?<=.)\..*", "", file.name)
+
+
+def without_extensions(file: Path) -> str:
+    """Does what `stem` does, but keeps the dots in a name such as ``10.0.0.1.log``."""
+    return re.sub(EXTENSIONS, "", file.name)
 
 
 def keep_rows(table: Table, kept: Bool, rejects: Rejects, reason: str) -> Table:

@@ -24,8 +24,8 @@ UNFITTED = "@unfitted"
 """The column that holds the messages that match no template."""
 DURATION = r"\d+(?:\.\d+)? ?(?:ns|us|µs|ms|s)\b"
 QUOTED = r""""[^"]*"|'[^']*'"""
-_MARKS = r"""\s,;=()\[\]{}<>"'|#→"""
-WORD = rf"[^{_MARKS}]*[^{_MARKS}.:!?-]"
+MARKS = r"""\s,;=()\[\]{}<>"'|#→"""
+WORD = rf"[^{MARKS}]*[^{MARKS}.:!?-]"
 _VALUE = rf"{DURATION}|{QUOTED}|\[[^\]]*\]|\{{[^}}]*\}}|\([^)]*\)|<[^>]*>|{WORD}"
 _PART = re.compile(r"\{(?P<slot>[A-Za-z_]\w*|)(?P<many>,?\.\.\.)?\}|(?P<any>\s*\.\.\.\s*)|(?P<space>\s+)|.", re.DOTALL)
 

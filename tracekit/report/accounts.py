@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from tracekit.base.line_options import OPTION
 from tracekit.base.statements import facts_of
 from tracekit.base.words import clean, count, listed
-from tracekit.trace.accounts import UNMATCHED, Account
+from tracekit.trace.accounts import DRAFTED, UNMATCHED, Account, Shape, joint_uses
 
 SHOWN_SHAPES, SHOWN_HARMLESS, SHOWN_INPUTS = 3, 10, 3
+MIN_LIKENESS = 0.3
+"""Lines with less of a template's words are listed only on request."""
 
 
 def describe_accounts(accounts: Sequence[Account], verbose: bool = False, most: int = SHOWN_INPUTS) -> list[str]:
@@ -22,19 +26,51 @@ def describe_accounts(accounts: Sequence[Account], verbose: bool = False, most: 
         lines.append(_totals(account))
         shapes = [shape for shape in account.shapes if shape.fields]
         shown = shapes[: None if verbose else SHOWN_SHAPES]
-        harmless = [shape for shape in account.shapes if verbose and not shape.fields]
+        harmless = [shape for shape in account.shapes if verbose and not shape.fields and not _is_described(account)]
         for shape in (*shown, *harmless[:SHOWN_HARMLESS]):
-            others = f" (and {shape.count - 1:,} like it)" if shape.count > 1 else ""
-            lines.append(
-                f"{'may matter' if shape.fields else 'harmless'}: {shape.place}  {clean(shape.example)}{others}"
-            )
+            lines.append(_describe_shape("may matter" if shape.fields else "harmless", shape))
         if len(shapes) > len(shown):
             lines.append(f"{count(len(shapes) - len(shown), 'more shape')} may matter; -v lists them")
         if len(harmless) > SHOWN_HARMLESS:
             lines.append(f"and {count(len(harmless) - SHOWN_HARMLESS, 'other harmless shape')}")
         if dismissals := [shape.dismiss for shape in shown if shape.dismiss]:
             lines += ["if these lines do not matter, add this to the mapping:", *dismissals]
-    return [*lines, *_notes(accounts)]
+    return [*lines, *_describe_templates(accounts), *_describe_unmatched(accounts, verbose), *_notes(accounts)]
+
+
+def _describe_shape(label: str, shape: Shape) -> str:
+    others = f" (and {shape.count - 1:,} like it)" if shape.count > 1 else ""
+    return f"{label}: {shape.place}  {clean(shape.example)}{others}"
+
+
+def _is_described(account: Account) -> bool:
+    """Whether the user has said which lines matter."""
+    return bool(account.templates) and account.reader != DRAFTED
+
+
+def _describe_templates(accounts: Sequence[Account]) -> Iterator[str]:
+    """Yields each template with its count, and how one of its lines was understood."""
+    for use in joint_uses(filter(_is_described, accounts)):
+        yield clean(f"{use.count:,} × {use.line}")
+        if use.understood:
+            yield clean(f"    {use.place}  {use.understood}")
+    guessed = joint_uses(account for account in accounts if account.reader == DRAFTED)
+    if guessed:
+        yield "as guessed:"
+    yield from (clean(f"{use.count:,} × {use.line}") for use in guessed if use.count)
+
+
+def _describe_unmatched(accounts: Sequence[Account], verbose: bool) -> Iterator[str]:
+    """Yields the lines that are most like a template, since that may be too narrow."""
+    shapes: dict[str, Shape] = {}
+    for shape in (shape for account in filter(_is_described, accounts) for shape in account.shapes):
+        if not shape.fields and (verbose or shape.likeness >= MIN_LIKENESS):
+            key = re.sub(r"\d+", "0", shape.example)
+            earlier = shapes.get(key)
+            shapes[key] = replace(earlier, count=earlier.count + shape.count) if earlier else shape
+    ranked = sorted(shapes.values(), key=lambda shape: (-shape.likeness, shape.count))
+    for shape in ranked[: SHOWN_HARMLESS if verbose else SHOWN_SHAPES]:
+        yield _describe_shape("not matched", shape)
 
 
 def _summarize(accounts: Sequence[Account], most: int) -> list[Account]:
@@ -54,13 +90,16 @@ def _sum(accounts: Sequence[Account]) -> Account:
 
 
 def _totals(account: Account) -> str:
-    head, total = f"{account.source} as {account.reader}", count(account.total, account.unit)
+    head = f"{account.source} {'with' if account.reader == OPTION else 'as'} {account.reader}"
+    total = count(account.total, account.unit)
     if account.used == account.total:
         return f"{head}: {'all ' if account.total > 1 else ''}{total}"
     parts = [f"{account.used:,} used"]
     if account.ignored:
         parts.append(f"{account.ignored:,} ignored")
-    if account.not_understood:
+    if account.not_understood and _is_described(account):
+        parts.append(f"{account.not_understood:,} not matched")
+    elif account.not_understood:
         shapes = f" ({count(len(account.shapes), 'shape')})" if account.shapes else ""
         parts.append(f"{account.not_understood:,} not understood{shapes}")
     return f"{head}: {total} = {', '.join(parts)}"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
+from dataclasses import asdict, field, replace
 from typing import Any
 
 from tracekit.base.immutable import immutable_value
@@ -11,6 +11,9 @@ from tracekit.base.statements import facts_of
 
 DRAFTED, UNREAD = "drafted", "an unknown format"
 """The reader in the account of a log that was read with a draft, and of one that nothing could read."""
+NEAR = "the line nearly matches a template"
+GLUED = "templates match two parts of the line"
+"""The reasons for which a line of a described log is skipped."""
 UNMATCHED = "unmatched"
 """The fact of a note or guess about a value in a mapping that matches no line: the mapping, the option, the value."""
 
@@ -25,6 +28,7 @@ class Shape:
     fields: what such a line could have recorded, such as ``f`` or ``raft.role``, or `ANY_FIELD`. No check that reads
         one of these fields can pass. A harmless shape has none.
     dismiss: the mapping line that says to ignore these lines, if a mapping is in use and it is safe to suggest.
+    likeness: the largest share of a template's words that the lines have, if templates describe the log.
     """
 
     example: str
@@ -32,6 +36,7 @@ class Shape:
     count: int
     fields: tuple[str, ...] = ()
     dismiss: str = ""
+    likeness: float = field(default=0.0, kw_only=True)
 
     def to_json(self) -> dict[str, Any]:
         """The shape's part of the JSON contract."""
@@ -39,6 +44,24 @@ class Shape:
             "example": self.example, "place": self.place, "count": self.count, "fields": list(self.fields),
             "dismiss": self.dismiss,
         }  # fmt: skip
+
+
+@immutable_value
+class TemplateUse:
+    """What one ``TEMPLATE => VERB`` line did in an input.
+
+    Attributes
+    ----------
+    count: how many lines it matched.
+    place, example: the first of them. If there is none, the nearest line.
+    understood: the fields of that line, such as ``process=n1 term=3``.
+    """
+
+    line: str
+    count: int
+    place: str = ""
+    example: str = ""
+    understood: str = ""
 
 
 @immutable_value
@@ -52,6 +75,7 @@ class Account:
     unit: what is counted: ``line``, ``record`` or ``row``.
     shapes: the lines that were not understood, rare ones first.
     notes: other things to know about the input, each a sentence.
+    templates: if the input was read by saying what its lines mean, the use of each template.
     """
 
     source: str
@@ -62,6 +86,7 @@ class Account:
     ignored: int = 0
     shapes: tuple[Shape, ...] = ()
     notes: tuple[str, ...] = ()
+    templates: tuple[TemplateUse, ...] = field(default=(), kw_only=True)
 
     @property
     def not_understood(self) -> int:
@@ -74,7 +99,17 @@ class Account:
             "source": self.source, "reader": self.reader, "unit": self.unit, "total": self.total, "used": self.used,
             "ignored": self.ignored, "not_understood": self.not_understood,
             "shapes": [shape.to_json() for shape in self.shapes], "notes": list(self.notes),
+            **({"templates": list(map(asdict, self.templates))} if self.templates else {}),
         }  # fmt: skip
+
+
+def joint_uses(accounts: Iterable[Account]) -> list[TemplateUse]:
+    """Adds up the uses of each template. The example is its first match."""
+    uses: dict[str, TemplateUse] = {}
+    for use in (use for account in accounts for use in account.templates):
+        earlier = uses.get(use.line)
+        uses[use.line] = replace(earlier, count=earlier.count + use.count) if earlier and earlier.count else use
+    return list(uses.values())
 
 
 def about_whole_run(statements: Iterable[str], accounts: Sequence[Account]) -> tuple[str, ...]:
@@ -100,11 +135,17 @@ def accounts_from_json(entries: Any) -> tuple[Account, ...]:
             Account(
                 str(entry["source"]), str(entry["reader"]), str(entry["unit"]), int(entry["total"]), int(entry["used"]),
                 int(entry["ignored"]), tuple(map(_shape_from_json, entry["shapes"])), tuple(map(str, entry["notes"])),
+                templates=tuple(map(_use_from_json, entry.get("templates", ()))),
             )
             for entry in entries
         )  # fmt: skip
     except (KeyError, TypeError, OverflowError) as error:
         raise ValueError(error) from None
+
+
+def _use_from_json(entry: Any) -> TemplateUse:
+    texts = {name: str(entry[name]) for name in ("line", "place", "example", "understood")}
+    return TemplateUse(count=int(entry["count"]), **texts)
 
 
 def _shape_from_json(entry: Any) -> Shape:

@@ -18,6 +18,9 @@ SAMPLED = "sampled"
 EXCERPT = "tracekit.excerpt"
 """A key of `Run.other`. It marks the output of ``tracekit shrink``; see `tracekit.trace.excerpt`."""
 
+UNLINKED = "tracekit.unlinked"
+"""A key of `Run.other`. It marks a log that awaits the others of its run; see `tracekit.mappings.lines.linking`."""
+
 DEFAULTS = "defaults"
 """The claim that keeps the default checks. A protocol's other rules then count as far as the run has the evidence."""
 

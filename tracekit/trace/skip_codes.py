@@ -84,6 +84,8 @@ REASONS: Mapping[Skipped, tuple[str, ...]] = {
         "the record's checksum is wrong",
     ),
     Skipped.NOT_UNDERSTOOD: (
+        "the line nearly matches a template",
+        "templates match two parts of the line",
         "a Raft line that was not understood",
         "a line about leadership that is damaged or has an unknown form",
         "a part of the request at this byte has an unknown type",

@@ -11,6 +11,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import Expected, name_with
+from tracekit.vocabulary.verbs import Evidence, Verb
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
@@ -23,6 +24,13 @@ EXPECTED = (
     Expected(("broadcast.message",), ("broadcast.deliver",), always=True),
     name_with("broadcast.message"),
 )
+
+_MESSAGE = {"message": "broadcast.message"}
+VERBS = {
+    "broadcast": Verb({"name": "broadcast.broadcast"}, _MESSAGE, ("message",)),
+    "deliver": Verb({"name": "broadcast.deliver"}, _MESSAGE, ("message",), compares=True),
+}
+EVIDENCE: Evidence = {"broadcast.integrity": ("deliver", "broadcast")}
 
 VOCABULARY = Vocabulary(
     domain="broadcast",
@@ -39,5 +47,7 @@ VOCABULARY = Vocabulary(
         "broadcast.deliver": "A process delivers a message to its application.",
     },
     describe=describe,
+    verbs=VERBS,
+    evidence=EVIDENCE,
     expected=EXPECTED,
 )  # fmt: skip

@@ -14,6 +14,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected
+from tracekit.vocabulary.verbs import Evidence, Verb
 
 FIELDS = (
     Field("commit.txn", Type.TEXT_OR_INT, "The transaction that the event is about."),
@@ -144,11 +145,27 @@ EXPECTED = (
     Expected(("commit.vote",), ("commit.vote",), like=SORT),
 )
 
+_TRANSACTION = {"txn": "commit.txn"}
+VERBS = {
+    "prepared": Verb({"commit.vote": "yes"}, _TRANSACTION),
+    "refused": Verb({"commit.vote": "no"}, _TRANSACTION),
+    "committed": Verb({"commit.decision": "commit"}, _TRANSACTION, compares=True),
+    "aborted": Verb({"commit.decision": "abort"}, _TRANSACTION, compares=True),
+}
+EVIDENCE: Evidence = {
+    "atomic-commit.agreement": ("committed|commit.decision",),
+    "atomic-commit.irrevocable": ("committed|commit.decision",),
+    "atomic-commit.one-vote": ("prepared|commit.vote",),
+    "atomic-commit.validity": ("prepared|commit.vote", "committed|commit.decision"),
+}
+
 VOCABULARY = Vocabulary(
     domain="commit",
     summary="Atomic commitment: votes, pre-commits, decisions, termination and recovery",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    verbs=VERBS,
+    evidence=EVIDENCE,
     expected=EXPECTED,
 )

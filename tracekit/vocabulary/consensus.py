@@ -8,6 +8,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected, name_with
+from tracekit.vocabulary.verbs import Evidence
 
 FIELDS = (
     Field("consensus.instance", Type.INT, "The consensus instance. If absent, there is only one."),
@@ -59,11 +60,14 @@ EXPECTED = (
     name_with("consensus.value"),
 )
 
+EVIDENCE: Evidence = {"consensus.agreement": ("consensus.decide",)}
+
 VOCABULARY = Vocabulary(
     domain="consensus",
     summary="Binary consensus in rounds: inputs, estimates, decisions",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    evidence=EVIDENCE,
     expected=EXPECTED,
 )

@@ -9,6 +9,7 @@ from typing import Any
 from tracekit.base.immutable import immutable_value
 from tracekit.trace.schema import Field
 from tracekit.vocabulary.expected import SORT, Expected, name_with
+from tracekit.vocabulary.verbs import Evidence, Verb
 
 
 @immutable_value
@@ -42,6 +43,8 @@ class Vocabulary:
     progress: the field that says how far a process has got in a log.
     expected: the fields that its events must have. All others are optional. See `expectations` for the default.
     empty_means_none: the fields in which the empty string is a value, such as a vote for nobody.
+    verbs: its words in ``--line``.
+    evidence: the checks that such lines make required.
     """
 
     domain: str
@@ -53,6 +56,8 @@ class Vocabulary:
     progress: str = ""
     expected: tuple[Expected, ...] | None = None
     empty_means_none: tuple[str, ...] = ()
+    verbs: Mapping[str, Verb] = field(default_factory=dict, kw_only=True)
+    evidence: Evidence = field(default_factory=dict, kw_only=True)
 
     def expectations(self) -> tuple[Expected, ...]:
         """`expected`, or by default that an event has a name, and every field that another event of its sort has."""

@@ -20,6 +20,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import Expected, name_with
+from tracekit.vocabulary.verbs import Evidence, Verb
 
 FIELDS = (
     Field("lock.name", Type.TEXT, "The lock that the event is about. If absent, there is only one lock."),
@@ -200,11 +201,20 @@ EXPECTED = (
     name_with("lock.name", "lock.holder", "lock.token", "lock.timestamp"),
 )
 
+_HOLD = {"lock": "lock.name", "holder": "lock.holder", "token": "lock.token"}
+VERBS = {
+    "grant": Verb({"name": "lock.grant"}, _HOLD, compares=True),
+    "release": Verb({"name": "lock.release"}, _HOLD),
+}
+EVIDENCE: Evidence = {"lock.mutual-exclusion": ("grant|lock.grant",), "lock.fencing": ("grant token",)}
+
 VOCABULARY = Vocabulary(
     domain="lock",
     summary="Locks: grants, leases, fencing tokens",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    verbs=VERBS,
+    evidence=EVIDENCE,
     expected=EXPECTED,
 )

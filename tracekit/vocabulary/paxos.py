@@ -13,6 +13,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected, name_with
+from tracekit.vocabulary.verbs import Evidence
 
 FIELDS = (
     Field(
@@ -148,11 +149,17 @@ EXPECTED = (
     name_with("paxos.ballot", "paxos.value"),
 )
 
+EVIDENCE: Evidence = {
+    "paxos.agreement": ("paxos.learn|paxos.accepted",),
+    "paxos.promise-monotonic": ("paxos.promise|paxos.promised",),
+}
+
 VOCABULARY = Vocabulary(
     domain="paxos",
     summary="Paxos: ballots, promises, acceptances, chosen values",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    evidence=EVIDENCE,
     expected=EXPECTED,
 )

@@ -12,6 +12,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import Expected, name_with
+from tracekit.vocabulary.verbs import Evidence
 
 FIELDS = (
     Field("pbft.view", Type.INT, "The view that the event is about, or that the replica enters or wants to enter."),
@@ -124,11 +125,14 @@ EXPECTED = (
     name_with("pbft.sequence", "pbft.digest", "pbft.state"),
 )
 
+EVIDENCE: Evidence = {"pbft.agreement": ("pbft.execute",)}
+
 VOCABULARY = Vocabulary(
     domain="pbft",
     summary="PBFT: requests ordered by replicas, some of which are Byzantine",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    evidence=EVIDENCE,
     expected=EXPECTED,
 )

@@ -14,6 +14,7 @@ from tracekit.base.words import count
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Phase, Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected
+from tracekit.vocabulary.verbs import Evidence, Verb
 
 FIELDS = (
     Field("raft.term", Type.INT, "Current term after the event."),
@@ -285,12 +286,30 @@ EXPECTED = (
     Expected(("raft.snapshot_term", "raft.snapshot_digest"), having=("raft.snapshot_index",), like=SORT),
 )
 
+_STATE = {"term": "raft.term", "group": "raft.group"}
+VERBS = {
+    "leader": Verb({"name": "raft.become_leader", "raft.role": "leader"}, _STATE, ("term",), compares=True),
+    "candidate": Verb({"name": "raft.become_candidate", "raft.role": "candidate"}, _STATE, ("term",)),
+    "follower": Verb({"name": "raft.become_follower", "raft.role": "follower"}, _STATE, ("term",)),
+    "vote": Verb({"name": "raft.state"}, _STATE | {"candidate": "raft.vote"}, ("term", "candidate")),
+    "commit": Verb({"name": "raft.commit"}, _STATE | {"index": "raft.commit"}, ("index",)),
+}
+EVIDENCE: Evidence = {
+    "raft.election-safety": ("leader|raft.become_leader",),
+    "raft.one-vote-per-term": ("vote|raft.vote",),
+    "raft.term-monotonic": ("follower|raft.term",),
+    "raft.commit-index-monotonic": ("commit|raft.commit",),
+    "raft.state-machine-safety": ("raft.apply", "raft.apply_index"),
+}
+
 VOCABULARY = Vocabulary(
     domain="raft",
     summary="Raft consensus: elections, log replication, commitment",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    verbs=VERBS,
+    evidence=EVIDENCE,
     phase=Phase("raft.term", "term", role="raft.role", leader="leader"),
     progress="raft.commit",
     expected=EXPECTED,

@@ -12,6 +12,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected
+from tracekit.vocabulary.verbs import Evidence, Verb
 
 FIELDS = (
     Field(
@@ -89,12 +90,18 @@ EXPECTED = (
     Expected(("smr.state",), ("smr.checkpoint",)),
 )
 
+_APPLIED = {"index": "smr.index", "command": "smr.command", "term": "entry_term", "group": "smr.machine"}
+VERBS = {"apply": Verb({"name": "smr.apply"}, _APPLIED, ("index", "command|term"), compares=True)}
+EVIDENCE: Evidence = {"smr.slot-agreement": ("apply|smr.command",)}
+
 VOCABULARY = Vocabulary(
     domain="smr",
     summary="Replicated state machines: commands applied, states after them",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    verbs=VERBS,
+    evidence=EVIDENCE,
     progress="smr.index",
     expected=EXPECTED,
 )

@@ -13,6 +13,7 @@ from tracekit.base.words import count
 from tracekit.trace.schema import Field, Kind, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected, name_with
+from tracekit.vocabulary.verbs import Evidence, Verb
 
 FIELDS = (
     Field(
@@ -125,11 +126,28 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
 # A remark such as "initiating snapshot 1" has an id too, so only a recorded state calls for a name.
 EXPECTED = (Expected(("peer",), kinds=(Kind.SEND,), like=SORT), name_with("snapshot.value", "snapshot.messages"))
 
+_SNAPSHOT = {"snapshot": "snapshot.id", "total": "snapshot.total"}
+_STATE = _SNAPSHOT | {"value": "snapshot.value", "owner": "snapshot.process"}
+_MARKER = _SNAPSHOT | {"peer": "peer", "message": "message"}
+_CHANNEL = _STATE | {"peer": "snapshot.channel_from", "message": "snapshot.messages"}
+VERBS = {
+    "record": Verb({"name": "snapshot.record"}, _STATE, compares=True),
+    "send-marker": Verb({"name": "snapshot.marker", "kind": "send"}, _MARKER),
+    "receive-marker": Verb({"name": "snapshot.marker", "kind": "receive"}, _MARKER, ("peer|message",)),
+    "in-flight": Verb({"name": "snapshot.in_channel"}, _CHANNEL, ("value|message",)),
+}
+EVIDENCE: Evidence = {
+    "snapshot.chandy-lamport": ("record", "send-marker", "receive-marker"),
+    "snapshot.consistent": ("record",),
+}
+
 VOCABULARY = Vocabulary(
     domain="snapshot",
     summary="Distributed snapshots: recorded states, markers, colors, channel states",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    verbs=VERBS,
+    evidence=EVIDENCE,
     expected=EXPECTED,
 )

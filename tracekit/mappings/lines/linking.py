@@ -1,0 +1,136 @@
+"""Settles what no single log of a run can: whom names mean, and which receive belongs to which send."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.base.statements import Assumed, Statement
+from tracekit.base.words import clean, listed, shorten
+from tracekit.errors import TracekitError
+from tracekit.formats.values import Values
+from tracekit.mappings.channels import LISTED, MARKER, message_ids
+from tracekit.mappings.lines.names import NAMES, number_of, resolve_names
+from tracekit.mappings.lines.snapshots import RECORD, complete_snapshots
+from tracekit.mappings.lines.vectors import with_processes, with_vectors
+from tracekit.trace.columns import Column, from_arrow
+from tracekit.trace.guesses import PASS, Alternative, Guess, in_every_reading
+from tracekit.trace.join import as_log, first_seqs, has_line_order, without_line_order
+from tracekit.trace.run import UNLINKED
+from tracekit.trace.schema import KINDS, Kind
+from tracekit.trace.trace import Trace
+
+
+def link_run(trace: Trace) -> Trace:
+    """Completes the joined logs of a run. Raises TracekitError TK213 if a name makes no sense."""
+    return in_every_reading(_link, trace)
+
+
+def _link(trace: Trace) -> Trace:
+    facts = trace.run.other.get(UNLINKED)
+    if facts is None:
+        return trace
+    active = first_seqs(trace)
+    # Joining has taken each unresolved name for a process without a log.
+    coverage = {name: ends for name, ends in trace.run.coverage.items() if name in active}
+    other = {key: value for key, value in trace.run.other.items() if key != UNLINKED}
+    inferred = tuple(phrase for phrase in trace.inferred if getattr(phrase, "facts", {}).get("about") != "coverage")
+    trace = replace(trace, run=replace(trace.run, other=other, coverage=coverage), inferred=inferred)
+    known = {*trace.processes, *facts["processes"]}
+    trace = _resolve_names(trace, known)
+    _refuse_strange_candidates(trace, known)
+    trace = with_processes(trace, [name for name in trace.processes if name in active])
+    trace = with_vectors(trace, facts["processes"], {*known, *_strings(trace, "peer").labels})
+    trace = _identify_messages(trace)
+    if any(name.startswith("snapshot.") for name in trace.names):
+        trace = complete_snapshots(trace, facts["in_flight"])
+    if facts["compares"]:
+        trace = _doubt_single_process(trace, known)
+    return as_log(_settle_line_order(trace))
+
+
+def _strings(trace: Trace, name: str) -> Values:
+    column = trace.get(name)
+    if column is None:
+        return Values.absent(len(trace))
+    if column.texts is None:
+        return Values.of_texts(column.to_arrow().cast(pa.string()))
+    return Values(np.where(column.present, column.values, -1).astype(np.int32), column.texts, unique=True)
+
+
+def _resolve_names(trace: Trace, processes: Collection[str]) -> Trace:
+    columns = dict(trace.columns)
+    for name in columns.keys() & NAMES:
+        values = _strings(trace, name)
+        if resolved := resolve_names(values.labels, processes):
+            names = Values.of(values.codes, [resolved.get(label, label) for label in values.labels])
+            columns[name] = from_arrow(names.texts())
+    return replace(trace, columns=columns)
+
+
+def _refuse_strange_candidates(trace: Trace, processes: Collection[str]) -> None:
+    """If a template takes "Node" from "Node 2", every vote is for the same candidate, and no double vote shows."""
+    votes = _strings(trace, "raft.vote")
+    words = [name for name in votes.labels if name not in processes and number_of(name) is None]
+    have_numbers = all(number_of(name) is not None for name in processes)
+    if not words or not (len(votes.labels) == 1 or have_numbers):
+        return
+    raise TracekitError(
+        "TK213",
+        clean(f'`candidate` is "{shorten(words[0], 60)}", which names no process'),
+        at=trace.place(int(votes.among(words[:1]).argmax())),
+        want=clean(shorten(listed(sorted(processes), "or"))),
+        help="make that word part of the template's fixed text\n"
+        "if it means the voter itself, give such lines their own template: => vote candidate={process}",
+    )
+
+
+def _identify_messages(trace: Trace) -> Trace:
+    """Makes ids unique that each sender or channel counts by itself. Snapshots need none, as channels keep order."""
+    if "peer" not in trace:
+        return trace
+    is_message = trace.is_kind(Kind.SEND, Kind.RECEIVE) & ~_strings(trace, "name").among((MARKER,))
+    is_send = is_message & trace.is_kind(Kind.SEND)
+    written = _strings(trace, "message")
+    ids = written.only(is_message)
+    peer = _strings(trace, "peer")
+    if not is_send.any() or not (is_message & ~is_send).any():
+        return trace
+    if RECORD in trace.names and not ids.present.any() and peer.present[is_message].all():
+        ids = _strings(trace, "snapshot.value").or_else(Values.constant("", len(trace))).only(is_message)
+    elif np.bincount(ids.codes[is_send & ids.present]).max(initial=0) < 2:
+        return trace
+    if not peer.present[ids.present & ~is_send].all():
+        return trace
+    per = "channel" if peer.present[ids.present].all() else "sender"
+    kinds = Values.of(trace.kind.astype(np.int32), list(KINDS))
+    process = Values.of(trace.process, list(trace.processes))
+    unique = message_ids({"message": ids, "kind": kinds, "process": process, "peer": peer}, per)
+    columns = {**trace.columns, "message": from_arrow(unique.or_else(written).texts())}
+    if LISTED in trace:
+        columns.setdefault("snapshot.item", from_arrow(ids.texts()))
+    note = Statement(Assumed.READER, f"equal messages of a {per} arrive in the order in which they were sent (assumed)")
+    return replace(trace, columns=columns, inferred=(*trace.inferred, note))
+
+
+def _doubt_single_process(trace: Trace, processes: Collection[str]) -> Trace:
+    """One process always agrees with itself, so a forgotten ``{process}`` would make any log pass."""
+    if len(processes) != 1 or any(name in trace for name in ("lock.holder", "snapshot.process")):
+        return trace
+    advice = "mark {process} in the templates, or add the logs of the other processes"
+    other = Alternative("there are several", "no template names a process", advice, reverses=(PASS,))
+    guess = Guess(Assumed.READER, "the run has one process", "the file", "add process=NAME after each verb", [other])
+    return replace(trace, inferred=(*trace.inferred, guess))
+
+
+def _settle_line_order(trace: Trace) -> Trace:
+    """The order of lines counts only if all events are in one file."""
+    index = trace.get("index")
+    if index is None or not has_line_order(trace):
+        return trace
+    if not index.present.all():
+        return without_line_order(trace)
+    return replace(trace, columns={**trace.columns, "index": Column(np.arange(len(trace)))})

@@ -1,0 +1,56 @@
+"""Finds the process that a name means, since a log may call it ``3`` in one line and ``node3`` in another."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Collection
+
+NAMES = ("peer", "raft.vote", "raft.leader", "lock.holder", "snapshot.channel_from", "snapshot.process")
+"""The columns that name a process."""
+
+
+def number_of(name: str) -> int | None:
+    """Returns the last number in a name."""
+    numbers = re.findall(r"[0-9]{1,18}", name)
+    return int(numbers[-1]) if numbers else None
+
+
+def in_natural_order(names: Collection[str]) -> list[str]:
+    """Sorts names, with their numbers in numeric order."""
+    return sorted(names, key=lambda name: re.sub(r"\d+", lambda digits: digits[0].zfill(20), name))
+
+
+def resolve_names(names: Collection[str], processes: Collection[str]) -> dict[str, str]:
+    """Returns the process for each name that is another spelling of exactly one."""
+    by_number = defaultdict(list)
+    for process in processes:
+        by_number[number_of(process)].append(process)
+    resolved = {}
+    for name in set(names).difference(processes):
+        fitting = [process for process in by_number[number_of(name)] if _may_mean(name, process)]
+        if len(fitting) == 1:
+            resolved[name] = fitting[0]
+    # a1 and b1 cannot both be process 1.
+    rivals = Counter(process for name, process in resolved.items() if not name.isdecimal())
+    return {name: process for name, process in resolved.items() if name.isdecimal() or rivals[process] == 1}
+
+
+def _may_mean(name: str, process: str) -> bool:
+    """Whether two names with the same number fit: ``3`` or ``P3`` and ``process_3``, or ``A`` and ``node_a``."""
+    own = re.findall(r"[^\W\d_]+|\d+", name.lower())
+    other = re.findall(r"[^\W\d_]+|\d+", process.lower())
+    if not own or not other:
+        return False
+    shorter, longer = sorted((own, other), key=len)
+    if number_of(name) is None:
+        return shorter == longer[-len(shorter) :] or (len(own) == 1 and own[0] in other)
+    if re.fullmatch(r"-\d+", name):
+        return False
+    if name.isdecimal() or process.isdecimal():
+        return True
+    return len(shorter) == 2 and any(_abbreviates(shorter[0], word) for word in longer if word.isalpha())
+
+
+def _abbreviates(one: str, other: str) -> bool:
+    return one.startswith(other) or other.startswith(one)

@@ -1,0 +1,131 @@
+"""Builds the unlinked trace of one run in one log, with the parts that every mapping uses."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+
+from tracekit.base.arrays import inverse_permutation
+from tracekit.formats.tables.table import Table
+from tracekit.formats.text import Rejects
+from tracekit.mappings.building import build_trace
+from tracekit.mappings.column_reader import ColumnReader
+from tracekit.mappings.events import Events
+from tracekit.mappings.guessing import Guesses
+from tracekit.mappings.lines.calls import complete_calls, take_process_from_call
+from tracekit.mappings.lines.description import Description
+from tracekit.mappings.lines.events import ORIGIN, WHOLE, Translator
+from tracekit.mappings.lines.log import Log, deduplicate
+from tracekit.mappings.lines.names import resolve_names
+from tracekit.mappings.lines.snapshots import BY_CHANNEL, BY_PROCESS
+from tracekit.mappings.lines.times import Times
+from tracekit.mappings.lines.vectors import AS_WRITTEN, with_processes
+from tracekit.mappings.mapping import Source
+from tracekit.mappings.timing import Timeline
+from tracekit.trace.columns import Column, from_arrow
+from tracekit.trace.join import index_from_line_order, without_line_order
+from tracekit.trace.run import UNLINKED, Run
+from tracekit.trace.trace import Trace
+
+
+def build_run(path: Path, events: Events, translator: Translator, guesses: Guesses, number: int = 0) -> Trace:
+    """Returns the trace of some events. number: how many `new-run` lines precede them."""
+    log = translator.log
+    description = translator.description
+    run = _declare(events, description, guesses, number)
+    guesses.add_choices_of_draft()
+    guesses.mapping = replace(guesses.mapping, events=(_time_sources(translator.times),))
+    events = _with_processes(take_process_from_call(events, log), log)
+    events = _on_one_axis(events, translator, guesses)
+    if "f" in events.columns:
+        steps = {column: max(times.step for times in some) for column, some in translator.times.items()}
+        events = complete_calls(events, log, steps, guesses)
+    columns = {name: values for name, values in events.columns.items() if name not in (ORIGIN, WHOLE)}
+    clocks = {name: from_arrow(columns.pop(name).texts()) for name in AS_WRITTEN.values() if name in columns}
+    if "commit.vote" in columns and "commit.participants" not in columns:
+        columns["commit.participants"] = (
+            columns["process"].only(columns["commit.vote"].present).map(lambda name: [name])
+        )
+    guesses.mapping = replace(guesses.mapping, run=run, processes=())
+    reader = ColumnReader(Table(log.numbers, log.texts, {}), Rejects(log.name), guesses)
+    trace = build_trace(path, guesses, reader, replace(events, columns=columns))
+    trace = replace(trace, columns={**trace.columns, **clocks})
+    if description.names_files:  # A process may have no line that matches.
+        idle = log.writers.labels if len(log.writers.labels) > 1 or not len(trace) else ()
+        trace = with_processes(trace, list(dict.fromkeys([*trace.processes, *idle])))
+    return _order_ties(trace) if len(trace) else without_line_order(trace)
+
+
+def _declare(events: Events, description: Description, guesses: Guesses, number: int) -> Run:
+    """Returns what the mapping declares, with the checks that its verbs require, and what linking needs to know."""
+    mapping = guesses.mapping
+    memory = guesses.excerpt.memory
+    origins = events.columns[ORIGIN].labels if ORIGIN in events.columns else []
+    seen = {
+        term
+        for line, clause in description.events
+        if line.at in origins
+        for term in description.evidence_of(line, clause)
+    }
+    if guesses.excerpt.is_piece:
+        seen.update(memory.get("evidence", ()))
+        memory["evidence"] = sorted(seen)
+    fields = [(clause, description.fields_of(line, clause)) for line, clause in description.events]
+    in_flight = [BY_CHANNEL if "peer" in own else BY_PROCESS for clause, own in fields if clause.name == "in-flight"]
+    facts = {
+        "run": number,
+        "processes": list(mapping.processes),
+        "in_flight": min(in_flight, default=""),
+        "compares": any(clause.verb.compares and "process" not in own for clause, own in fields),
+    }
+    run = mapping.run
+    claims = description.claims(seen) if run.claims is None else run.claims
+    repeats = run.repeats or (None if mapping.drafted else "keep")
+    return replace(run, claims=claims, repeats=repeats, other={**run.other, UNLINKED: facts})
+
+
+def _time_sources(times: Mapping[str, Sequence[Times]]) -> tuple[Source, ...]:
+    """Returns the lines with which a mapping would declare these times."""
+    return tuple(Source(column, 0, "", columns=("time",), unit=some[0].unit) for column, some in times.items())
+
+
+def _with_processes(events: Events, log: Log) -> Events:
+    """The writer is the process of the lines that name none. If the others all call it ``1``, that is ``node1``."""
+    named = events.columns["process"]
+    if named.present.all():
+        return events
+    if len(named.labels) == len(log.writers.labels):
+        aliases = resolve_names(named.labels, log.writers.labels)
+        named = named.map(lambda name: aliases.get(name, name))
+    process = deduplicate(named.or_else(log.writers.take(events.rows))).without_unused()
+    return replace(events, columns={**events.columns, "process": process})
+
+
+def _on_one_axis(events: Events, translator: Translator, guesses: Guesses) -> Events:
+    columns = dict(events.columns)
+    instants = [times for name in ("time_ns", "start") for times in translator.times.get(name, ())]
+    zones = {zone for times in instants for zone in times.zones}
+    Timeline([columns], zones, translator.log.numbers[events.rows], guesses).settle()
+    return replace(events, columns=columns)
+
+
+def _order_ties(trace: Trace) -> Trace:
+    """If the lines are in the order of their times, they also order the events that have equal times.
+
+    That is not so in a file that was merged by sorting. There, equal times always have the processes in one order.
+    """
+    time = trace.get("time_ns")
+    line = trace.get("line")
+    if time is None or line is None or "index" in trace:
+        return trace
+    steps = np.diff(time.values[time.present])
+    if (steps < 0).any() or (np.diff(line.values) < 0).any():
+        return trace
+    rank = inverse_permutation(np.argsort(trace.processes))[trace.process[time.present]]
+    if time.present.all() and not (np.diff(rank)[steps == 0] < 0).any():
+        return trace
+    columns = {**trace.columns, "index": Column(np.arange(len(trace)))}
+    return replace(trace, columns=columns, inferred=(*trace.inferred, index_from_line_order("some have equal times")))

@@ -1,0 +1,63 @@
+"""Finds a verb: among those of the vocabularies, the calls of the models, or the full names of events."""
+
+from __future__ import annotations
+
+from functools import cache
+
+from tracekit.history.models import MODELS
+from tracekit.vocabulary import find_vocabulary, verbs, vocabularies
+from tracekit.vocabulary.verbs import WHOLE_CALL, Evidence, Verb
+
+HEADER = "header"
+NEW_RUN = "new-run"
+IGNORE = "ignore"
+DIRECTIVES = (HEADER, NEW_RUN, IGNORE)
+"""The verbs that make no event."""
+NOT_VERBS = ("acquire", "lock", "unlock", "txn")
+"""Calls that only ``call f=...`` can name. People who write the first three mean `grant` and `release`."""
+
+
+@cache
+def short_verbs() -> dict[str, Verb]:
+    """Returns the verbs that are not the full name of an event."""
+    functions = (name for model in MODELS.values() for name in model.functions or () if name not in NOT_VERBS)
+    calls = {name: Verb({"kind": "ok", "f": name}, WHOLE_CALL) for name in functions}
+    of_domains = {name: verb for domain in vocabularies().values() for name, verb in domain.verbs.items()}
+    return calls | verbs.VERBS | of_domains | dict.fromkeys(DIRECTIVES, Verb())
+
+
+def find_verb(name: str) -> Verb | None:
+    """Returns a verb. With the full name of an event, its domain's fields need no prefix."""
+    prefix, dot, event = name.partition(".")
+    if not dot:
+        return short_verbs().get(name)
+    domain = find_vocabulary(prefix)
+    if domain is None or name not in domain.events:
+        return None
+    kind = event if event in ("crash", "restart") else "internal"
+    fields = {field.name.partition(".")[2]: field.name for field in domain.fields}
+    is_about_agreement = any(name in needs[0] for check, needs in domain.evidence.items() if "agreement" in check)
+    fields = {"peer": "peer", "message": "message"} | fields
+    return Verb({"name": name, "kind": kind}, fields, compares=is_about_agreement)
+
+
+def verb_names() -> list[str]:
+    """Returns every name that `find_verb` knows."""
+    return [*short_verbs(), *(name for domain in vocabularies().values() for name in domain.events)]
+
+
+def all_evidence() -> Evidence:
+    """Returns what makes each check required."""
+    tables = (verbs.EVIDENCE, *(domain.evidence for domain in vocabularies().values()))
+    return {check: needs for table in tables for check, needs in table.items()}
+
+
+def describe_verbs() -> str:
+    """Lists the verbs, with one line for each subject."""
+    subjects = {
+        "clocks": ["event", "send", "receive"],
+        "calls": ["read", "write", "cas", "call", "ok", "fail", "info"],
+        **{name: list(domain.verbs) for name, domain in vocabularies().items() if domain.verbs},
+        "others": ["crash", "restart", *DIRECTIVES],
+    }
+    return "\n".join(f"{subject + ':':<11}{', '.join(names)}" for subject, names in subjects.items())

@@ -1,0 +1,55 @@
+"""Verbs: the short words with which people say what a log line means. These belong to no domain."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import field
+from typing import Any
+
+from tracekit.base.immutable import immutable_value
+
+
+@immutable_value
+class Verb:
+    """The event that a verb stands for.
+
+    Attributes
+    ----------
+    constants: the columns that every such event has, with their values. The default kind is internal.
+    fields: the column that each field goes to.
+    needs: the fields that a line must give. ``a|b`` is either one.
+    compares: whether its main rule compares processes, so that a single process cannot break it.
+    """
+
+    constants: Mapping[str, Any] = field(default_factory=dict)
+    fields: Mapping[str, str] = field(default_factory=dict)
+    needs: tuple[str, ...] = ()
+    compares: bool = False
+
+
+Evidence = Mapping[str, tuple[str, ...]]
+"""By check, what makes it required: verbs, columns, or a verb with a field, as in ``send message``.
+
+``a|b`` is either one. All must be described, and the first must occur in the log.
+"""
+
+_MESSAGE = {"peer": "peer", "message": "message", "value": "snapshot.value"}
+_CALL = {"f": "f", "key": "key", "value": "value", "old": "old", "request": "op"}
+WHOLE_CALL = {"key": "key", "value": "value", "old": "old", "result": "answer", "outcome": "outcome"}
+"""The fields of a verb such as `read`, whose line records a call together with its response."""
+
+VERBS = {
+    "event": Verb(fields={"total": "snapshot.total"}),
+    "send": Verb({"kind": "send"}, _MESSAGE),
+    "receive": Verb({"kind": "receive"}, _MESSAGE | {"stamp": "carried.lamport"}),
+    "call": Verb({"kind": "invoke"}, _CALL, needs=("f",)),
+    **{kind: Verb({"kind": kind}, _CALL) for kind in ("ok", "fail", "info")},
+    **{kind: Verb({"kind": kind}) for kind in ("crash", "restart")},
+}
+
+EVIDENCE: Evidence = {
+    "clock.lamport": ("lamport",),
+    "clock.vector": ("send vclock|receive vclock|event vclock",),
+    "channel.delivery": ("receive message", "send message"),
+    "consistency.linearizable": ("f",),
+}
