@@ -15,6 +15,7 @@ from tracekit.analysis import whole
 from tracekit.analysis.analyst import Analyst, Resources, check_whole
 from tracekit.analysis.result import RunResult
 from tracekit.api.result import Result
+from tracekit.base.line_options import Lines, as_lines
 from tracekit.base.words import parse_duration, parse_size
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution, Options
@@ -22,6 +23,7 @@ from tracekit.history.models.choice import parse_model
 from tracekit.history.models.model import Model
 from tracekit.history.models.user import model_of
 from tracekit.inputs.settings import Settings as RunSettings
+from tracekit.inputs.settings import with_lines
 from tracekit.inputs.values import Source, not_a_run, trace_of
 
 if TYPE_CHECKING:
@@ -33,8 +35,8 @@ Duration = str | float | timedelta
 Causality = Literal["sessions", "messages", "both"]
 Repeats = Literal["keep", "drop"]
 
-KEYWORDS = {"--check": "checks=", "--expect": "expect=", "--from": "format=", "--model": "model="} | {
-    f"--{name}": f"{name.replace('-', '_')}=" for name in ("max-memory", "engine", "horizon")
+KEYWORDS = {"--check": "checks=", "--expect": "expect=", "--from": "format=", "--line": "lines="} | {
+    f"--{name}": f"{name.replace('-', '_')}=" for name in ("model", "max-memory", "engine", "horizon")
 }
 """How errors spell an option of the command line in Python."""
 OPTION_FIELDS = {
@@ -61,6 +63,7 @@ class Settings(TypedDict, total=False):
     inevitable: Names
     monitors: MonitorSource | Sequence[MonitorSource]
     format: Names
+    lines: Lines | None
     causality: Causality
     skew: Duration
     budget: Duration
@@ -97,6 +100,8 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
     never, inevitable: predicates that must be false in every global state, or become true in every ordering.
     monitors: your own rules and specifications, or the files that define them (docs/guides/monitors.md).
     format: a format's name or a mapping's path, like ``--from``. Default: detected from the content.
+    lines: what the lines of a log mean, like ``--line``: ``"{process} leads term {term} => leader"``, a list of such
+        strings, or a dictionary from templates to meanings.
     causality: what orders operations for the causal checks: ``"sessions"`` (default), ``"messages"`` or ``"both"``.
     skew: the maximum clock skew, as ``"5ms"``, a timedelta, or seconds. Default: 0.
     budget: how much work each search may do, as the time that it usually takes. Default: 60 s.
@@ -203,7 +208,7 @@ def settings_of(keywords: Settings) -> RunSettings:
         never=names(keywords.get("never")),
         inevitable=names(keywords.get("inevitable")),
         monitor=tuple(monitors) if isinstance(monitors, Sequence) and not isinstance(monitors, str) else (monitors,),
-        from_=names(keywords.get("format")),
+        from_=with_lines(names(keywords.get("format")), as_lines(keywords.get("lines"))),
         model=_model(keywords.get("model")),
         expect=keywords.get("expect"),
         causality=causality,

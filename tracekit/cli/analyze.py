@@ -15,10 +15,11 @@ from click.core import ParameterSource
 
 from tracekit.base import shell
 from tracekit.base.words import clean, count
-from tracekit.cli.completion import checks, consistency, formats, models, offer
+from tracekit.cli.completion import checks, consistency, models, offer
 from tracekit.cli.encoding import write_for_programs
 from tracekit.cli.grouped import Brief, GroupedCommand
 from tracekit.cli.output import emit
+from tracekit.cli.reading_options import BRIEF_READING, from_option, line_option
 from tracekit.cli.text import (
     Bytes,
     Seconds,
@@ -46,7 +47,7 @@ LOGS = ("text", "github")
 
 GROUPS = {
     "What to check": ("--check", "--expect", "--all", "--never", "--inevitable", "--monitor", "--budget"),
-    "Reading the files": ("--from", "--join", "--repeats"),
+    "Reading the files": ("--line", "--from", "--join", "--repeats"),
     "What to assume about the run": ("--model", "--causality", "--skew", "--complete", "--settle"),
     "Output": ("--report", "--report-size", "--assets", "--format", "--color", "--verbose"),
     "Known violations": ("--baseline", "--update-baseline"),
@@ -60,7 +61,7 @@ BRIEF = Brief(
         "--check": "Require the checks that match, such as 'raft.*'.",
         "--expect": "Require a consistency model or an isolation level.",
         "--model": "Check operations against this model, such as kv.",
-        "--from": "Use this format or mapping instead of detecting it.",
+        **BRIEF_READING,
         "--report": "Also write an interactive HTML report.",
         "--format": "Choose the output format, such as json or junit.",
         "--follow": "Check logs as they grow.",
@@ -79,6 +80,7 @@ BRIEF = Brief(
 Examples:
   tracekit analyze run.parquet
   tracekit analyze run.parquet --report report.html
+  tracekit analyze logs/ --line '{process} leads term {term} => leader'
   tracekit analyze history.log --model cas-register
   tracekit analyze run.parquet --check 'raft.*' --format json
   tracekit analyze history.edn --expect causal
@@ -129,15 +131,8 @@ Exit codes:
     help="Run the monitors in this Python file as required checks. May be repeated. See `tracekit explain monitors`.",
     shell_complete=offer(files=True),
 )
-@click.option(
-    "--from",
-    "from_",
-    multiple=True,
-    metavar="FORMAT|MAPPING.toml",
-    help="Read the files in this format, or with this mapping. Use `infer` to draft a mapping. Repeat the option for "
-    "each kind of file. Default: detected from each file's content.",
-    shell_complete=offer(formats, files=True),
-)
+@line_option
+@from_option
 @click.option(
     "--model",
     metavar="NAME",
@@ -315,7 +310,8 @@ def command(
     """Check recorded runs, and show the events behind each violation.
 
     TRACE is a file, a folder, an archive, a glob, s3://BUCKET/PATH, or - for standard input. If you name a file whose
-    format is not in `tracekit list formats`, tracekit drafts a mapping for it.
+    format is not in `tracekit list formats`, tracekit drafts a mapping for it. For a log in your own words, say what
+    its lines mean with --line.
 
     Only required checks decide the verdict and the exit code. Other checks are measured, and never fail a run.
     """
@@ -454,10 +450,12 @@ def _destinations(outputs: Iterable[str]) -> tuple[str, list[tuple[str, str]]]:
 
 def config_of(file: str | None, no_config: bool, settings: dict[str, Any]) -> Config:
     from tracekit.inputs.config import Config, find_config, read_config
-    from tracekit.inputs.settings import Settings
+    from tracekit.inputs.settings import Settings, with_lines
 
     source = click.get_current_context().get_parameter_source
     given = {name: value for name, value in settings.items() if source(name) is not ParameterSource.DEFAULT}
+    if "lines" in given:
+        given["from_"] = with_lines(settings["from_"], given.pop("lines"))
     config = read_config(Path(file)) if file else Config() if no_config else find_config()
     monitors = dict.fromkeys(name for section in config.sections for name in section.values.get("monitor", ()))
     Settings(**{"monitor": tuple(monitors) if "check" in given else (), **given}).validate()

@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING
 import click
 
 from tracekit.base import shell
-from tracekit.cli.completion import exports, formats, offer
+from tracekit.cli.completion import exports, offer
 from tracekit.cli.encoding import write_for_programs
 from tracekit.cli.output import emit
+from tracekit.cli.reading_options import from_option, line_option
 from tracekit.cli.text import read_one, status
 from tracekit.errors import TracekitError, nearest
 
@@ -48,15 +49,8 @@ Examples:
     is_flag=True,
     help="Draft a mapping for the inputs and print it to standard output, instead of converting them.",
 )
-@click.option(
-    "--from",
-    "format_names",
-    multiple=True,
-    metavar="FORMAT|MAPPING.toml",
-    help="Read the files in this format, or with this mapping. Use `infer` to draft a mapping. Repeat the option for "
-    "each kind of file. Default: detected from each file's content.",
-    shell_complete=offer(formats, files=True),
-)
+@line_option
+@from_option
 @click.option(
     "--to",
     "target",
@@ -80,7 +74,8 @@ Examples:
 def command(
     sources: tuple[str, ...],
     output: str,
-    format_names: tuple[str, ...],
+    lines: tuple[str, ...],
+    from_: tuple[str, ...],
     target: str | None,
     infer: bool,
     where: str | None,
@@ -92,6 +87,7 @@ def command(
     """
     from tracekit.base.statements import facts_of
     from tracekit.base.words import clean, count
+    from tracekit.inputs.settings import with_lines
 
     if infer:
         _print_draft(sources)
@@ -109,7 +105,7 @@ def command(
             want="--to mermaid, dot, graphml or perfetto",
             help="checking only part of a run can report false violations",
         )
-    trace = read_one(sources, format_names, output)
+    trace = read_one(sources, with_lines(from_, lines), output)
     if any("mapping" in facts_of(phrase) for phrase in trace.inferred):
         from tracekit.mappings.guessing import with_open_questions
 

@@ -9,6 +9,7 @@ import click
 
 from tracekit.cli.completion import offer
 from tracekit.cli.output import emit
+from tracekit.cli.reading_options import from_option, line_option
 from tracekit.cli.text import read_one, status, width, writable
 
 if TYPE_CHECKING:
@@ -33,19 +34,25 @@ Examples:
     metavar="FILE",
     help="Also write an HTML report of both runs to this file.",
 )
-def command(one: str, other: str, report: str | None) -> int:
+@line_option
+@from_option
+def command(one: str, other: str, report: str | None, lines: tuple[str, ...], from_: tuple[str, ...]) -> int:
     """Show where two runs diverge, and what each process did next in each run.
 
     Events are compared by their content, not by their times. The common prefix is a consistent cut of both runs, so it
     includes the causes of all its events.
     """
     from tracekit.execution import Execution
+    from tracekit.inputs.settings import with_lines
     from tracekit.report.divergence import Divergence
 
     if report:
         writable(report, "--report")
     names = (one, other) if Path(one).name == Path(other).name else (Path(one).name, Path(other).name)
-    divergence = Divergence((Execution(read_one([one], (), report)), Execution(read_one([other], (), report))), names)
+    formats = with_lines(from_, lines)
+    first = Execution(read_one([one], formats, report))
+    second = Execution(read_one([other], formats, report))
+    divergence = Divergence((first, second), names)
     emit(_text(divergence))
     if report:
         from tracekit.analysis.whole import analyze

@@ -23,7 +23,7 @@ from tracekit.trace.memory import is_lack_of_memory, save_address_space, too_lar
 from tracekit.version import TOOL
 
 EXIT_USAGE, EXIT_INTERNAL, EXIT_BROKEN_PIPE = 2, 101, 141
-HELPERS = {"completion", "encoding", "follow", "grouped", "main", "one_run", "output", "text"}
+HELPERS = {"completion", "encoding", "follow", "grouped", "main", "one_run", "output", "reading_options", "text"}
 
 
 class Commands(click.Group):

@@ -16,6 +16,7 @@ from tracekit.cli.completion import offer
 from tracekit.cli.grouped import Brief, GroupedCommand
 from tracekit.cli.one_run import given_options, read_with_settings, run_options
 from tracekit.cli.output import emit
+from tracekit.cli.reading_options import BRIEF_READING
 from tracekit.cli.text import read_one, status, style, width
 from tracekit.errors import TracekitError, nearest
 
@@ -25,6 +26,8 @@ if TYPE_CHECKING:
 
 SHOWN_PROCESSES = 40
 """The most processes whose state is printed."""
+ALWAYS_USED = ("--line", "--from", "--skew", "--budget")
+"""The options of `analyze` that have an effect without ``--why``."""
 
 BRIEF = Brief(
     about="Inspect a recorded run. Without options, print an overview. Name an EVENT as PROCESS:SEQ (n1:203) or "
@@ -35,7 +38,7 @@ BRIEF = Brief(
         "--where": "List the events that match EXPR.",
         "--possibly": "Look for a global state in which EXPR is true.",
         "--browser": "Open the interactive report in a browser.",
-        "--from": "Use this format or mapping instead of detecting it.",
+        **BRIEF_READING,
     },
     examples=(
         "tracekit show run.parquet --around n1:203",
@@ -111,10 +114,11 @@ def command(
 
     Several files are joined as the logs of one run.
 
-    Of the options that this command shares with `tracekit analyze`, all except --from, --skew and --budget require
-    --why. Only --why reads the configuration file.
+    Of the options that this command shares with `tracekit analyze`, all except --line, --from, --skew and --budget
+    require --why. Only --why reads the configuration file.
     """
     from tracekit.execution import Execution, Options
+    from tracekit.inputs.settings import with_lines
     from tracekit.order.predicates import possibly
 
     if sum(question is not None for question in (around, where, expression)) > 1:
@@ -125,10 +129,11 @@ def command(
         if browser or any(question is not None for question in (around, where, expression)):
             raise click.UsageError("--why cannot be combined with --around, --where, --possibly or --browser")
         return _explain(traces, why, settings)
-    if unused := [option for option in given_options(settings) if option not in ("--from", "--skew", "--budget")]:
+    if unused := [option for option in given_options(settings) if option not in ALWAYS_USED]:
         raise click.UsageError(f"{unused[0]} requires --why")
     skew, budget = settings["skew"], settings["budget"]
-    execution = Execution(read_one(traces, settings["from_"]), Options(skew_ns=round(skew * 1e9)))
+    formats = with_lines(settings["from_"], settings["lines"])
+    execution = Execution(read_one(traces, formats), Options(skew_ns=round(skew * 1e9)))
     if browser:
         _serve(execution, around)
         return 0
@@ -140,7 +145,7 @@ def command(
             found = possibly(execution, expression, skew_ns=round(skew * 1e9) or None, budget_s=budget)
         emit(_state(execution, expression, found))
         return 3 if found.answer is None else 0
-    emit(_overview(execution, traces, settings["from_"]) if around is None else _around(execution, around))
+    emit(_overview(execution, traces, formats) if around is None else _around(execution, around))
     return 0
 
 

@@ -14,6 +14,7 @@ from tracekit.cli.completion import offer
 from tracekit.cli.grouped import Brief, GroupedCommand
 from tracekit.cli.one_run import read_with_settings, run_options
 from tracekit.cli.output import emit
+from tracekit.cli.reading_options import BRIEF_READING
 from tracekit.cli.text import PROGRESS_DELAY_S, stages, width, writable
 
 if TYPE_CHECKING:
@@ -26,7 +27,7 @@ BRIEF = Brief(
         "--anonymize": "Replace names, keys and values.",
         "--check": "Keep a violation of the checks that match.",
         "--expect": "Require a consistency model or an isolation level.",
-        "--from": "Use this format or mapping instead of detecting it.",
+        **BRIEF_READING,
     },
     examples=(
         "tracekit shrink run.parquet -o small.jsonl",

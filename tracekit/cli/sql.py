@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING, Any, cast
 import click
 
 from tracekit.base.words import clean, clean_json, count
-from tracekit.cli.completion import checks, consistency, formats, models, offer
+from tracekit.cli.completion import checks, consistency, models, offer
 from tracekit.cli.encoding import write_for_programs
 from tracekit.cli.output import emit
+from tracekit.cli.reading_options import from_option, line_option
 from tracekit.cli.text import read_one
 from tracekit.errors import TracekitError
 
@@ -44,15 +45,8 @@ Examples:
     default="table",
     help="Choose the output format. A table shows only the first 100 rows. Default: table.",
 )
-@click.option(
-    "--from",
-    "format",
-    multiple=True,
-    metavar="FORMAT|MAPPING.toml",
-    help="Read the files in this format, or with this mapping. Use `infer` to draft a mapping. Repeat the option for "
-    "each kind of file. Default: detected from each file's content.",
-    shell_complete=offer(formats, files=True),
-)
+@line_option
+@from_option
 @click.option(
     "--check",
     "checks",
@@ -83,7 +77,9 @@ Examples:
     help="Also run the monitors in this Python file when filling the violations view. May be repeated.",
     shell_complete=offer(files=True),
 )
-def command(traces: tuple[str, ...], query: str, output: str, **settings: Any) -> None:
+def command(
+    traces: tuple[str, ...], query: str, output: str, lines: tuple[str, ...], from_: tuple[str, ...], **settings: Any
+) -> None:
     """Query a run with SQL.
 
     QUERY uses DuckDB's dialect. It can read the views events, messages, operations, transactions and violations. The
@@ -94,13 +90,15 @@ def command(traces: tuple[str, ...], query: str, output: str, **settings: Any) -
         raise click.UsageError('Give a trace and a query: tracekit sql run.parquet "show tables"')
     from tracekit.api import KEYWORDS, Settings
     from tracekit.api.sql import query_source
+    from tracekit.inputs.settings import with_lines
 
     if output != "table":
         write_for_programs()
     is_terminal = sys.stdout.isatty()
     format = "text" if output == "table" or (output == "csv" and is_terminal) else output
     try:
-        with query_source(read_one(traces, settings.pop("format")), query, cast(Settings, settings)) as answer:
+        trace = read_one(traces, with_lines(from_, lines))
+        with query_source(trace, query, cast(Settings, settings)) as answer:
             for text in {"table": _table, "csv": _csv, "json": _json}[output](answer):
                 emit(clean(text, lines=True) if is_terminal else text, format=format, end="")
     except TracekitError as error:

@@ -13,22 +13,25 @@ from pathlib import Path
 from typing import Any
 
 from tracekit.base.immutable import immutable, immutable_value
+from tracekit.base.line_options import as_lines
 from tracekit.base.nesting import parse_shallow
 from tracekit.base.shell import quoted
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.usercode import names_file
-from tracekit.base.words import listed, parse_duration
+from tracekit.base.words import count, listed, parse_duration
 from tracekit.errors import TracekitError, nearest
 from tracekit.inputs.paths import matches, matches_a_file, relative
 from tracekit.inputs.reading import validate_format
-from tracekit.inputs.settings import Settings, overlay
+from tracekit.inputs.settings import Settings, overlay, with_lines
 from tracekit.trace.run import Run
 
 REQUIREMENTS = ("check", "never", "inevitable", "monitor")
-LISTS = (*REQUIREMENTS, "from")
+READING = ("from", "line", "lines")
+"""These keys are one setting, so whatever overrides one of them overrides all."""
+LISTS = (*REQUIREMENTS, "from", "line")
 FLAGS = ("all", "complete", "join")
 DURATIONS = ("budget", "settle", "skew")
-KEYS = (*LISTS, *FLAGS, *DURATIONS, "assume", "causality", "expect", "model", "repeats")
+KEYS = (*LISTS, *FLAGS, *DURATIONS, "assume", "causality", "expect", "lines", "model", "repeats")
 CHOICES = {"causality": ("sessions", "messages", "both"), "repeats": ("keep", "drop")}
 ASSUMPTIONS = ("bounds", "byzantine", "channels", "clocks", "f", "initial", "n", "quiescent")
 CHANNELS = ("causal", "duplicates", "fifo", "reliable")
@@ -60,7 +63,8 @@ class Config:
     def describe(self, *files: str) -> tuple[str, ...]:
         """What the file sets for a run, worded as one of its assumptions. Empty if it sets nothing."""
         written = self._merge(files, lambda section: section.written)
-        used = [f"{key} = {json.dumps(value)}" for key, value in written.items() if _field(key) not in self.given]
+        in_effect = (key for key in written if written[key] is not None and _field(key) not in self.given)
+        used = [_in_words(key, written[key]) for key in in_effect]
         return (Statement(Assumed.SETTINGS, f"{self.path} sets {', '.join(used)}"),) if used else ()
 
     def unused(self, files: Sequence[str]) -> list[str]:
@@ -136,7 +140,14 @@ def read_config(path: Path, trusted: bool = True) -> Config:
 
 
 def _field(key: str) -> str:
-    return "from_" if key == "from" else key
+    return "from_" if key in READING else key
+
+
+def _in_words(key: str, value: Any) -> str:
+    """Words a setting. Templates are only counted, because READ lists them."""
+    if key in ("line", "lines"):
+        return f"the meaning of {count(len(value), 'kind')} of line"
+    return f"{key} = {json.dumps(value)}"
 
 
 @dataclass
@@ -169,7 +180,12 @@ class _Parser:
 
     def section(self, paths: tuple[str, ...], table: dict[str, Any]) -> Section:
         written = {key: self.texts(key, value) if key in LISTS else value for key, value in table.items()}
-        values = {_field(key): self.value(key, value) for key, value in written.items()}
+        if "lines" in written:
+            written["lines"] = self.table_of_lines(written["lines"])
+        values = {key: self.value(key, value) for key, value in written.items() if key not in READING}
+        if written.keys() & READING:
+            values["from_"] = self.formats(written)
+            written |= {key: None for key in READING if key not in written}
         self.monitors = values.get("monitor", self.monitors)
         for key in sorted(values, key=lambda key: key != "monitor"):  # checks may name the monitors' rules
             with self.pointing_at(key):
@@ -179,8 +195,6 @@ class _Parser:
     def value(self, key: str, value: Any) -> Any:
         if key == "assume":
             return self.assumptions(value)
-        if key == "from":
-            return tuple(map(self.format, value))
         if key in LISTS:
             return tuple(self.code(key, name) for name in value) if key == "monitor" else value
         if key in FLAGS:
@@ -211,6 +225,24 @@ class _Parser:
         self.check_keys(facts.get("channels", {}), CHANNELS)
         self.check_keys(facts.get("bounds", {}), BOUNDS)
         return facts
+
+    def table_of_lines(self, table: Any) -> tuple[str, ...]:
+        if not isinstance(table, dict):
+            raise self.wrong_value("lines", 'a [lines] table, or else line = ["TEMPLATE => VERB"]')
+        for template, meaning in table.items():
+            if not isinstance(meaning, str):
+                raise self.wrong_value(template, '"TEMPLATE" = "VERB"; other settings belong above [lines]')
+        return tuple(as_lines(table))
+
+    def formats(self, written: Mapping[str, Any]) -> tuple[str, ...]:
+        names = tuple(map(self.format, written.get("from", ())))
+        lines = (*written.get("line", ()), *written.get("lines", ()))
+        if not lines:
+            return names
+        with self.pointing_at("line" if "line" in written else "lines"):
+            formats = with_lines(names, lines)
+            validate_format(formats[-1])
+        return formats
 
     def format(self, name: str) -> str:
         name = self.file("from", name) if name.endswith(".toml") else name

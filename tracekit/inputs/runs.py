@@ -141,7 +141,7 @@ def read_run(
     arguments = [source for source in sources if isinstance(source, str)]
     loaded = [source for source in sources if isinstance(source, Trace)]
     files = find_files(arguments)
-    if output and any(same_file(source, output) for source in (*files.on_disk, *settings.from_)):
+    if output and any(same_file(source, output) for source in (*files.on_disk, *settings.files)):
         raise TracekitError(
             "TK305", "the output would overwrite an input file", at=output, help="write to another file"
         )

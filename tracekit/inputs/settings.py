@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import field, replace
 from typing import TYPE_CHECKING, Any
 
 from tracekit.base.immutable import immutable_value
+from tracekit.base.line_options import format_of_lines, lines_of_format
 from tracekit.base.usercode import names_file, split_name
 from tracekit.checks.consistency.ladder import expected
+from tracekit.errors import TracekitError
 from tracekit.execution import Options
 from tracekit.history.models.choice import parse_model
+from tracekit.inputs.readers import is_mapping, mapping_in
 from tracekit.registry import check_names, monitor_checks, select_checks
 from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.repetitions import declare_repeats
@@ -29,6 +32,7 @@ QUEUE_MODELS = ("queue", "bag", "total-queue", "unique-ids")
 class Settings:
     """Each field is the option of that name; durations are seconds.
 
+    from_: the values of ``--from``, and one more for all values of ``--line``. See `with_lines`.
     assume: facts about the run, as in `Run`. They replace those that the recording declares.
     """
 
@@ -67,7 +71,8 @@ class Settings:
         """The files that these settings may read: mappings, monitors and a model."""
         model = self.model if isinstance(self.model, str) and names_file(self.model) else None
         code = [name for name in (*self.monitor, model) if isinstance(name, str)]
-        return (*self.from_, *(split_name(name)[0] for name in code))
+        formats = [name for name in self.from_ if not lines_of_format(name)]
+        return (*formats, *(split_name(name)[0] for name in code))
 
     @property
     def subjects(self) -> set[str]:
@@ -103,6 +108,27 @@ class Settings:
     def _assume(self, trace: Trace) -> Trace:
         declared = overlay(json.loads(trace.run.to_json()), self.assume)
         return replace(trace, run=Run.from_json(json.dumps(declared), "assume"))
+
+
+def with_lines(formats: Sequence[str], lines: Sequence[str]) -> tuple[str, ...]:
+    """Returns the values of ``--from`` and ``--line`` as `Settings.from_`.
+
+    Raises
+    ------
+    TracekitError: TK320 if one of the formats describes lines too; TK2xx if it is a mapping that cannot be read.
+    """
+    if not lines:
+        return tuple(formats)
+    for name in formats:
+        if is_mapping(name) and mapping_in(name).lines:
+            raise TracekitError(
+                "TK320",
+                f"lines are described both here and in {name}",
+                at="--line",
+                found=lines[0],
+                help=f"add this line to the [lines] table in {name}, or leave that mapping out",
+            )
+    return (*formats, format_of_lines(lines))
 
 
 def overlay(below: Mapping[str, Any], above: Mapping[str, Any]) -> dict[str, Any]:

@@ -28,6 +28,7 @@ from tracekit.analysis.parts.scratch import scratch_folder
 from tracekit.analysis.parts.splits import files_of, parquet_splits
 from tracekit.analysis.parts.survey import Log, log_in_memory, log_of, survey_split, survey_text
 from tracekit.analysis.result import RunResult
+from tracekit.base.line_options import lines_of_format
 from tracekit.base.usercode import names_file
 from tracekit.base.words import size
 from tracekit.errors import ErrorKind, TracekitError
@@ -300,7 +301,9 @@ def _stated(formats: Sequence[str]) -> list[str]:
 
 
 def _absolute(format: str) -> str:
-    return with_file_names(str(Path(format).absolute()), file_names_of(format)) if is_mapping(format) else format
+    if lines_of_format(format) or not is_mapping(format):
+        return format
+    return with_file_names(str(Path(format).absolute()), file_names_of(format))
 
 
 def _files_everywhere(files: Files) -> Files:

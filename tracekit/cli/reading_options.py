@@ -1,0 +1,31 @@
+"""``--from`` and ``--line``, which every command that reads logs has."""
+
+from __future__ import annotations
+
+import click
+
+from tracekit.cli.completion import formats, offer
+
+BRIEF_READING = {
+    "--line": "Say what a line of your log means.",
+    "--from": "Use this format or mapping instead of detecting it.",
+}
+"""What ``-h`` says about them."""
+
+line_option = click.option(
+    "--line",
+    "lines",
+    multiple=True,
+    metavar="'TEXT => VERB'",
+    help="Say what a line of your log means. Copy the line, mark its values and add a verb, as in '{process} leads "
+    "term {term} => leader'. Repeat the option for each kind of line. See `tracekit explain lines`.",
+)
+from_option = click.option(
+    "--from",
+    "from_",
+    multiple=True,
+    metavar="FORMAT|MAPPING.toml",
+    help="Read the files in this format, or with this mapping. Use `infer` to draft a mapping. Repeat the option for "
+    "each kind of file. Default: detected from each file's content.",
+    shell_complete=offer(formats, files=True),
+)
