@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Sequence
-from functools import reduce
+from functools import partial, reduce
 from itertools import chain
 from typing import Any
 
@@ -12,7 +12,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import order_by
+from tracekit.base.arrays import Bool, order_by
 from tracekit.base.exact_json import Numeral, whole
 from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.numbers import parse_float, parse_integer, parse_integers, without_separators
@@ -97,32 +97,36 @@ class ColumnReader:
         return columns
 
     def read(self, source: Source) -> Values:
-        """Computes one source, applying its options in the order in which the page on mappings lists them."""
+        """Computes one source. A value that does not fit is skipped only in the rows to which the source applies."""
         values = self.select(source)
-        applies, found = np.ones(len(values), np.bool_), values.present
-        if source.pattern is not None:
-            values = _first_captures(source.pattern, values)
-        if source.base is not None or source.bits is not None:
-            values = self.transform(
-                source, values, lambda item: _unpack(item, source.base or 10, source.bits), "not a number"
-            )
-        if source.values is not None:
-            values = self.translate(source, values)
-        if source.absent is not None:
-            values = values.or_else(Values.constant(source.absent, len(values)))
-        for name, wanted in source.when.items():
-            self.table.comparisons.append((f"when.{name}", wanted, self.table.column(name)))
-            applies &= self.table.column(name).matching(wanted)
-        passed_over = found & ~applies if source.when else np.zeros(len(values), np.bool_)
-        for name, unwanted in source.unless.items():
-            excluded = self.table.column(name).matching(unwanted)
-            applies, passed_over = applies & ~excluded, passed_over & ~excluded
-        found &= applies
-        presence = Presence(applies, found, passed_over)
+        presence = self._find_presence(source, values)
+        applies = presence.applies
         if earlier := self.presence.get(source.target):
             presence = Presence(*map(np.logical_or, presence, earlier))
         self.presence[source.target] = presence
+
+        if source.pattern is not None:
+            values = _first_captures(source.pattern, values)
+        if source.base is not None or source.bits is not None:
+            unpack = partial(_unpack, base=source.base or 10, bits=source.bits)
+            values = self.transform(source, values, unpack, "not a number", applies)
+        if source.values is not None:
+            values = self.translate(source, values, applies)
+        if source.absent is not None:
+            values = values.or_else(Values.constant(source.absent, len(values)))
         return self.convert_type(source, values.only(applies))
+
+    def _find_presence(self, source: Source, values: Values) -> Presence:
+        """Applies `when` and `unless`."""
+        is_wanted = np.ones(len(values), np.bool_)
+        for name, wanted in source.when.items():
+            self.table.comparisons.append((f"when.{name}", wanted, self.table.column(name)))
+            is_wanted &= self.table.column(name).matching(wanted)
+        is_allowed = np.ones(len(values), np.bool_)
+        for name, unwanted in source.unless.items():
+            is_allowed &= ~self.table.column(name).matching(unwanted)
+        has_value = values.present & is_allowed
+        return Presence(is_wanted & is_allowed, has_value & is_wanted, has_value & ~is_wanted)
 
     def select(self, source: Source) -> Values:
         if source.constant is not None:
@@ -138,7 +142,9 @@ class ColumnReader:
             return self.table.column(name)
         return Values.joined([self.table.column(p).texts() if k % 2 else p for k, p in enumerate(parts) if k % 2 or p])
 
-    def transform(self, source: Source, values: Values, change: Callable[[Any], Any], reason: str) -> Values:
+    def transform(
+        self, source: Source, values: Values, change: Callable[[Any], Any], reason: str, applies: Bool | None = None
+    ) -> Values:
         """Applies a function to each distinct value, and skips the values for which it raises."""
         items: list[Any] = []
         for item in values.items:
@@ -146,20 +152,22 @@ class ColumnReader:
                 items.append(change(item))
             except (ValueError, TypeError, OverflowError, RecursionError):
                 items.append(None)
-        return self.replace_values(source, values, items, reason)
+        return self.replace_values(source, values, items, reason, applies)
 
-    def replace_values(self, source: Source, values: Values, items: list[Any] | pa.Array, reason: str) -> Values:
-        """Replaces the distinct values, and records those that become None as skipped."""
+    def replace_values(
+        self, source: Source, values: Values, items: list[Any] | pa.Array, reason: str, applies: Bool | None = None
+    ) -> Values:
+        """Replaces the distinct values, and records those that become None as skipped, where the source `applies`."""
         if isinstance(items, pa.Array) and not items.null_count:
             return Values(values.codes, items)
         items = items if isinstance(items, list) else items.to_pylist()
         bad = np.array([*(item is None for item in items), False])[values.codes]
-        rows = np.flatnonzero(bad)
+        rows = np.flatnonzero(bad if applies is None else bad & applies)
         for line, row in zip(self.table.lines[rows].tolist(), rows.tolist(), strict=True):
             self.rejects.add(line, reason, values.labels[values.codes[row]], source.target)
         return Values.of(values.codes, items)
 
-    def translate(self, source: Source, values: Values) -> Values:
+    def translate(self, source: Source, values: Values, applies: Bool) -> Values:
         assert source.values is not None, "asked for only then"
         self.table.comparisons.append((f"{source.target}.values", source.values, values))
         # a row of unknown kind is skipped later, as a whole
@@ -168,7 +176,8 @@ class ColumnReader:
             source.values.get(text, item if kept else source.default)
             for text, item in zip(values.labels, values.items, strict=True)
         ]
-        return self.replace_values(source, values, items, f"a value of {source.target} is not listed in `values`")
+        reason = f"a value of {source.target} is not listed in `values`"
+        return self.replace_values(source, values, items, reason, applies)
 
     def convert_type(self, source: Source, values: Values) -> Values:
         """Converts the values to the type that the trace requires."""

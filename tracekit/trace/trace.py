@@ -104,6 +104,12 @@ class SetAside:
         """The stable code of the reason, such as ``malformed``."""
         return skip_code(self.reason)
 
+    @property
+    def place_with_value(self) -> str:
+        """The place, followed by the value if a mapping lacks it, as in ``a.log:2 with "done"``."""
+        is_unlisted = self.reason.endswith("is not listed in `values`")
+        return f'{self.place} with "{self.text}"' if is_unlisted and self.text else self.place
+
 
 @immutable_value
 class SetAsides:
@@ -179,7 +185,7 @@ class SetAsides:
         suspects = [entry for entry in kept if entry.field is None or matters(entry.field)]
         if total <= len(kept) - len(suspects):
             return ""
-        first = f" (first: {suspects[0].place}, {suspects[0].reason})" if suspects else ""
+        first = f" (first: {suspects[0].place_with_value}, {suspects[0].reason})" if suspects else ""
         number = total - len(kept) + len(suspects)
         return f"{'1 row or field was' if number == 1 else f'{number:,} rows or fields were'} skipped{first}"
 
