@@ -9,6 +9,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from tracekit.base.line_options import Lines, as_lines, format_of_lines
 from tracekit.errors import TracekitError, nearest
 from tracekit.formats.text import head_of
 from tracekit.inputs.containers import opened
@@ -29,7 +30,7 @@ from tracekit.inputs.tables import as_file, is_trace, with_missing_parts, withou
 from tracekit.inputs.thread_order import in_vector_order
 from tracekit.inputs.wrappers import is_wrapped
 from tracekit.registry import format_of_folder
-from tracekit.trace.accounts import TemplateUse
+from tracekit.trace.accounts import DRAFTED, TemplateUse
 from tracekit.trace.parquet import MAGIC, Progress, read_encoded_table, read_parquet
 from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.run import UNLINKED
@@ -42,14 +43,16 @@ STORED = ("history.edn", "history.edn.gz", "history.txt", "history.txt.gz", "jep
 """Where Jepsen keeps a test's history, in the order of preference."""
 
 
-def read_trace(path: str | os.PathLike[str], format: str | Sequence[str] | None = None) -> Trace:
+def read_trace(
+    path: str | os.PathLike[str], format: str | Sequence[str] | None = None, *, lines: Lines | None = None
+) -> Trace:
     """Reads the run in a file. The parameters are those of `read_traces`.
 
     Raises
     ------
     TracekitError: as for `read_traces`, or TK206 if the file holds several runs.
     """
-    traces = read_traces(path, format)
+    traces = read_traces(path, format, lines=lines)
     if len(traces) != 1:
         raise TracekitError(
             "TK206",
@@ -62,7 +65,11 @@ def read_trace(path: str | os.PathLike[str], format: str | Sequence[str] | None 
 
 
 def read_traces(
-    path: str | os.PathLike[str], format: str | Sequence[str] | None = None, progress: Progress | None = None
+    path: str | os.PathLike[str],
+    format: str | Sequence[str] | None = None,
+    progress: Progress | None = None,
+    *,
+    lines: Lines | None = None,
 ) -> list[Trace]:
     """Reads every run in a file, in order.
 
@@ -72,12 +79,15 @@ def read_traces(
         or, if there is no such file, the name of a sample.
     format: a name from ``tracekit list formats``, a mapping file ``*.toml``, or ``infer`` to draft one. If you give
         several, the one that skips the fewest rows is used. By default, the format is detected from the content.
+    lines: what the lines of a log mean, as for `analyze`.
 
     Raises
     ------
     TracekitError: TK1xx for native files; TK201 if the format is unknown or ambiguous; TK202 for an
         unknown format name; TK2xx from a format's reader.
     """
+    if described := as_lines(lines):
+        format = [*_as_list(format), format_of_lines(described)]
     source = existing(path)
     file = as_file(source)
     if file.is_dir():
@@ -89,15 +99,20 @@ def read_traces(
     return _finish_described(file, logs, format) if logs and UNLINKED in logs[0].run.other else logs
 
 
+def _as_list(format: str | Sequence[str] | None) -> list[str]:
+    return [format] if isinstance(format, str) else list(format or ())
+
+
 def _finish_described(file: Path, logs: list[Trace], format: str | Sequence[str] | None) -> list[Trace]:
     """Links the runs of a file that is read by itself. One of several files has been given a name, and must wait."""
     from tracekit.inputs.described import finish_run, require_matches
 
-    formats = [format] if isinstance(format, str) else list(format or ())
+    formats = _as_list(format)
     if any(map(file_names_of, formats)):
         return logs if len(logs[0]) else _beside_described(file, logs[0])
-    if len(formats) == 1 and has_lines(formats[0]):
-        require_matches(mapping_in(formats[0]).lines, logs[0].accounts)
+    for mapping in map(mapping_in, filter(has_lines, formats)):
+        if logs[0].accounts[0].reader in (mapping.name, DRAFTED):
+            require_matches(mapping.lines, logs[0].accounts)
     return list(map(finish_run, logs))
 
 

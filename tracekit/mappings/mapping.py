@@ -35,8 +35,8 @@ if TYPE_CHECKING:
     from tracekit.mappings.lines.language import Line
 
 TOP = ("absent", "csv", "date", "decimal", "drafted", "encoding", "event", "ignore", "in_order", "lines",
-       "one_recorder", "only", "operation", "otherwise", "patterns", "recognise", "run", "sequential", "servers", "spans",
-       "templates", "tests", "text", "unwrap", "zone")  # fmt: skip
+       "one_recorder", "only", "operation", "otherwise", "patterns", "recognise", "run", "sequential", "servers",
+       "spans", "templates", "tests", "text", "unwrap", "zone")  # fmt: skip
 WITH_LINES = ("date", "drafted", "encoding", "in_order", "lines", "one_recorder", "run", "sequential", "unwrap", "zone")
 """The keys that a mapping with [lines] can have."""
 MEANINGS = ("event", "one_recorder", "operation", "otherwise", "patterns", "run", "templates")

@@ -27,8 +27,8 @@ def describe_accounts(accounts: Sequence[Account], verbose: bool = False, most: 
         shapes = [shape for shape in account.shapes if shape.fields]
         shown = shapes[: None if verbose else SHOWN_SHAPES]
         harmless = [shape for shape in account.shapes if verbose and not shape.fields and not _is_described(account)]
-        for shape in (*shown, *harmless[:SHOWN_HARMLESS]):
-            lines.append(_describe_shape("may matter" if shape.fields else "harmless", shape))
+        lines += [_describe_shape("may matter", shape) for shape in shown]
+        lines += [_describe_shape("harmless", shape) for shape in harmless[:SHOWN_HARMLESS]]
         if len(shapes) > len(shown):
             lines.append(f"{count(len(shapes) - len(shown), 'more shape')} may matter; -v lists them")
         if len(harmless) > SHOWN_HARMLESS:
@@ -65,7 +65,7 @@ def _describe_unmatched(accounts: Sequence[Account], verbose: bool) -> Iterator[
     shapes: dict[str, Shape] = {}
     for shape in (shape for account in filter(_is_described, accounts) for shape in account.shapes):
         if not shape.fields and (verbose or shape.likeness >= MIN_LIKENESS):
-            key = re.sub(r"\d+", "0", shape.example)
+            key = re.sub(r"[\W\d]+", " ", shape.example)
             earlier = shapes.get(key)
             shapes[key] = replace(earlier, count=earlier.count + shape.count) if earlier else shape
     ranked = sorted(shapes.values(), key=lambda shape: (-shape.likeness, shape.count))

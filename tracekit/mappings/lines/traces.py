@@ -30,6 +30,9 @@ from tracekit.trace.join import index_from_line_order, without_line_order
 from tracekit.trace.run import UNLINKED, Run
 from tracekit.trace.trace import Trace
 
+RECENT_NS = 10**18
+"""A larger number counts from 1970. A smaller one may be an uptime, which can start again."""
+
 
 def build_run(path: Path, events: Events, translator: Translator, guesses: Guesses, number: int = 0) -> Trace:
     """Returns the trace of some events. number: how many `new-run` lines precede them."""
@@ -108,6 +111,10 @@ def _on_one_axis(events: Events, translator: Translator, guesses: Guesses) -> Ev
     columns = dict(events.columns)
     instants = [times for name in ("time_ns", "start") for times in translator.times.get(name, ())]
     zones = {zone for times in instants for zone in times.zones}
+    is_marked = translator.line_times is None and not zones and "time_ns" in columns
+    if is_marked and guesses.mapping.in_order is None and columns["time_ns"].integers().max(initial=0) > RECENT_NS:
+        # Such a time says when the event happened. Its line may have been written much later.
+        guesses.mapping = replace(guesses.mapping, in_order=False)
     Timeline([columns], zones, translator.log.numbers[events.rows], guesses).settle()
     return replace(events, columns=columns)
 
