@@ -26,7 +26,7 @@ def describe_accounts(accounts: Sequence[Account], verbose: bool = False, most: 
         lines.append(_totals(account))
         shapes = [shape for shape in account.shapes if shape.fields]
         shown = shapes[: None if verbose else SHOWN_SHAPES]
-        harmless = [shape for shape in account.shapes if verbose and not shape.fields and not _is_described(account)]
+        harmless = [shape for shape in account.shapes if verbose and not shape.fields and not account.is_described]
         lines += [_describe_shape("may matter", shape) for shape in shown]
         lines += [_describe_shape("harmless", shape) for shape in harmless[:SHOWN_HARMLESS]]
         if len(shapes) > len(shown):
@@ -43,14 +43,9 @@ def _describe_shape(label: str, shape: Shape) -> str:
     return f"{label}: {shape.place}  {clean(shape.example)}{others}"
 
 
-def _is_described(account: Account) -> bool:
-    """Whether the user has said which lines matter."""
-    return bool(account.templates) and account.reader != DRAFTED
-
-
 def _describe_templates(accounts: Sequence[Account]) -> Iterator[str]:
     """Yields each template with its count, and how one of its lines was understood."""
-    for use in joint_uses(filter(_is_described, accounts)):
+    for use in joint_uses(account for account in accounts if account.is_described):
         yield clean(f"{use.count:,} × {use.line}")
         if use.understood:
             yield clean(f"    {use.place}  {use.understood}")
@@ -63,7 +58,7 @@ def _describe_templates(accounts: Sequence[Account]) -> Iterator[str]:
 def _describe_unmatched(accounts: Sequence[Account], verbose: bool) -> Iterator[str]:
     """Yields the lines that are most like a template, since that may be too narrow."""
     shapes: dict[str, Shape] = {}
-    for shape in (shape for account in filter(_is_described, accounts) for shape in account.shapes):
+    for shape in (shape for account in accounts if account.is_described for shape in account.shapes):
         if not shape.fields and (verbose or shape.likeness >= MIN_LIKENESS):
             key = re.sub(r"[\W\d]+", " ", shape.example)
             earlier = shapes.get(key)
@@ -97,7 +92,7 @@ def _totals(account: Account) -> str:
     parts = [f"{account.used:,} used"]
     if account.ignored:
         parts.append(f"{account.ignored:,} ignored")
-    if account.not_understood and _is_described(account):
+    if account.not_understood and account.is_described:
         parts.append(f"{account.not_understood:,} not matched")
     elif account.not_understood:
         shapes = f" ({count(len(account.shapes), 'shape')})" if account.shapes else ""

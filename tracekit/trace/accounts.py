@@ -89,6 +89,11 @@ class Account:
     templates: tuple[TemplateUse, ...] = field(default=(), kw_only=True)
 
     @property
+    def is_described(self) -> bool:
+        """Whether the user has said which lines matter."""
+        return bool(self.templates) and self.reader != DRAFTED
+
+    @property
     def not_understood(self) -> int:
         """How many were neither used nor ignored."""
         return self.total - self.used - self.ignored

@@ -264,7 +264,13 @@ class LogicalClocks(RowView):
 
         Processes that started before the recording are not included.
         """
-        return difference(self._judged.at[self._judged.doubtful], np.concatenate([self.errors.at, self.begun_before]))
+        explained = np.concatenate([self.errors.at, self.begun_before, self.undescribed_ticks])
+        return difference(self._judged.at[self._judged.doubtful], explained)
+
+    @cached_property
+    def undescribed_ticks(self) -> Int64:
+        """The rows of timestamps that only count events whose lines the user has left out."""
+        return np.zeros(0, np.int64)
 
     def _gaps(self, declared_whole: bool) -> Int64:
         """The rows that follow a gap in `seq`, at processes that are declared whole or at those that are not."""

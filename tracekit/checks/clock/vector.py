@@ -4,6 +4,7 @@ partial ordering"; Mattern 1989, "Virtual time and global states of distributed 
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import cached_property
 from typing import Any
 
 import numpy as np
@@ -178,11 +179,25 @@ class VectorClocks(CountingClocks):
         self._compare_with_carried(codes)
         bad = np.flatnonzero(codes)
         errors = errors_of(bad, codes[bad] % CODES, codes[bad] // CODES)
+        self._prefer_certain(errors)
         errors = replace(errors, doubtful=self._right_if_unrecorded(errors))
         errors = self._link_causes(errors) if len(errors) else errors
         eventless = np.diff(self.execution.program_order.starts) == 0
         errors.code[(errors.code == FROM_THE_FUTURE) & eventless[errors.component]] = UNKNOWN_PROCESS
         return errors + self._stranger_errors(len(errors))
+
+    def _prefer_certain(self, errors: Errors) -> None:
+        """Unrecorded events may explain a component that is too high, but not a later one that is too low."""
+        doubtful = np.flatnonzero(self._right_if_unrecorded(errors) & ~self.timed.restarted[errors.at])
+        rows = errors.at[doubtful]
+        for number in reversed(range(self.trace.components if len(rows) else 0)):
+            component = np.full(len(rows), number)
+            here = self.entries(rows, component)
+            went_back = here < self.entries(self.timed.before[rows], component)
+            lacks_merge = (here < self.brought(rows, component)) & (self.trace.process[rows] != number)
+            for code, is_wrong in ((MISSING_MERGE, lacks_merge), (WENT_BACK, went_back)):
+                errors.code[doubtful[is_wrong]] = code
+                errors.component[doubtful[is_wrong]] = number
 
     def _stranger_errors(self, others: int) -> Errors:
         """Errors for vectors at processes that have no component. A process's first one is the cause of the rest.
@@ -224,6 +239,29 @@ class VectorClocks(CountingClocks):
         unseen = ~own & (not ticks[Kind.RECEIVE]) & ~self.declared_whole(rows)
         doubtful: Bool = high & ((counted & ~yet_to_come) | unseen)
         return doubtful
+
+    @cached_property
+    def undescribed_ticks(self) -> Int64:
+        """The rows that follow a gap in their own component, if the user has chosen the lines to read.
+
+        Such a gap changes no order. All other components must be exact, and the process must go on from there.
+        """
+        errors = self._judged
+        rows = errors.at[errors.doubtful & (errors.code == OWN_JUMPED)]
+        if not len(rows) or not any(account.is_described for account in self.trace.accounts):
+            return rows[:0]
+        rows = rows[isin(rows, self.timed.before[self.timed.present])]
+        for component in range(self.trace.components):
+            too_low, too_high, _ = self._off(rows, np.full(len(rows), component))
+            rows = rows[(self.trace.process[rows] == component) | ~(too_low | too_high)]
+        return difference(rows, self.begun_before)
+
+    @property
+    def inferences(self) -> tuple[str, ...]:
+        """Also names the first of the `undescribed_ticks`."""
+        places = (self.trace.place(int(row)) for row in self.undescribed_ticks[:1])
+        gaps = [f"events that no template describes also tick (first: before {place})" for place in places]
+        return (*super().inferences, *gaps)
 
     @property
     def _receives_tick(self) -> bool:

@@ -112,7 +112,7 @@ def _start(parts: list[Part], forms: Mapping[str, str]) -> str:
     if not parts or parts[0]["many"] == "...":
         return ""
     if parts[0]["slot"] is None:
-        return r".*?\b" if _is_word(parts[0]) else ".*?"
+        return _up_to(parts[0]) if parts[0]["text"] else ".*?"
     if forms.get(parts[0]["slot"], VALUE) != VALUE:
         return r"(?:.*?[^\w.\n])??"
     return rf"(?:[^{MARKS}]*[{MARKS}])*?"
@@ -127,11 +127,23 @@ def _translate(parts: list[Part], forms: Mapping[str, str]) -> str:
         elif part["feed"]:
             pieces.append(rf"(?:{EDGE}.*|)\n(?:|.*?{EDGE})")
         elif part["gap"]:
-            may_be_empty = any(other["text"] and not _is_word(other) for other in neighbors)
-            pieces.append(f"(?:|{GAP})" if may_be_empty else GAP)
+            pieces.append(_gap(neighbors[0], neighbors[-1]))
         else:
             pieces.append(f"{BLANK}+" if part["blank"] else _escape(part))
     return "".join(pieces) + _end(parts, forms)
+
+
+def _gap(previous: Part, following: Part) -> str:
+    gap = EDGE + _up_to(following) if following["text"] else GAP
+    may_be_empty = any(part["text"] and not _is_word(part) for part in (previous, following))
+    return f"(?:|{gap})" if may_be_empty else gap
+
+
+def _up_to(character: Part) -> str:
+    """Returns the same as ``.*?`` before a character, in a form that jumps from one occurrence to the next."""
+    others = rf"[^{_escape(character)}\n]*"
+    boundary = r"\b" if _is_word(character) else ""
+    return f"{others}(?:{_escape(character)}{others})*?{boundary}"
 
 
 def _placeholder(part: Part, forms: Mapping[str, str], *, is_last: bool) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Iterator
 from functools import cache
 
 from tracekit.history.models import MODELS
@@ -50,6 +51,21 @@ def all_evidence() -> Evidence:
     """Returns what makes each check required."""
     tables = (verbs.EVIDENCE, *(domain.evidence for domain in vocabularies().values()))
     return {check: needs for table in tables for check, needs in table.items()}
+
+
+def describe_other_rules(claims: Collection[str], checks: Collection[str]) -> Iterator[str]:
+    """Says what would add each rule of the claimed protocols that is not required yet."""
+    evidence = all_evidence()
+    families = {claim.partition(".")[0] for claim in claims} - {"clock", "consistency", "channel"}
+    related = families | {"smr"} if "raft" in families else families
+    covered = {*claims, "snapshot.consistent"}
+    for check, needs in evidence.items():
+        if check.partition(".")[0] in related and check not in covered:
+            words = (need.partition("|")[0].replace(" ", "` with `") for need in needs)
+            yield f"{check} (describe `{'` and `'.join(words)}`)"
+    for family in sorted(families):
+        if any(check.startswith(f"{family}.") and check not in evidence for check in checks):
+            yield f"the other {family} rules (they need --check, or the full names in `tracekit explain {family}`)"
 
 
 def describe_verbs() -> str:
