@@ -53,7 +53,8 @@ class Recording:
 
     Attributes
     ----------
-    folder: a temporary folder. Every ``*.jsonl`` file in it is read as the log of a process.
+    folder: a temporary folder. Every ``*.jsonl`` file in it is read as the log of a process. With ``lines=``,
+        so is every ``*.log`` file.
     """
 
     def __init__(self, **settings: Unpack[Settings]) -> None:
@@ -158,7 +159,11 @@ class Recording:
     @property
     def logs(self) -> list[Path]:
         """The logs that processes wrote, apart from the journal of calls."""
-        return sorted(self.folder.glob("*.jsonl"))
+        return [*sorted(self.folder.glob("*.jsonl")), *self._described_logs]
+
+    @property
+    def _described_logs(self) -> list[Path]:
+        return sorted(self.folder.glob("*.log")) if self._settings.get("lines") else []
 
     @property
     def succeeded(self) -> bool:
@@ -174,16 +179,27 @@ class Recording:
         """All that was recorded so far. Raises TracekitError TK322 for a call whose meaning is not clear."""
         model = self._settings.get("model")
         history = history_of(self._journal.calls(), None if model is None else str(model).partition(":")[0].strip())
-        if not self.logs:
+        logs: list[Path | Trace] = [*sorted(self.folder.glob("*.jsonl"))]
+        if self._settings.get("lines"):
+            logs.append(self._read_described())
+        if not logs:
             return history
-        logs: list[Path | Trace] = [*self.logs, *([history] if len(history) else [])]
+        if len(history):
+            logs.append(history)
         return replace(execution_of(logs, {}).trace, path=history.path)
+
+    def _read_described(self) -> Trace:
+        if not self._described_logs:
+            step = f"have each process write to NAME.log in recorder.folder, which is also ${VARIABLE}"
+            raise TracekitError("TK101", "there is no log for the lines to describe", at="lines=", help=step)
+        return execution_of(self._described_logs, {"lines": self._settings["lines"]}).trace
 
     def check(self) -> Result:
         """Checks the calls so far. Raises `CheckFailed` unless the run holds, and also if no call has succeeded."""
         self._close_recorders()
         self._checked_bytes = self._size
         trace, settings = self.trace(), self._settings.copy()
+        settings.pop("lines", None)  # The logs have been read.
         if "model" in settings and not all(call.literal for call in self._journal.calls()):
             settings["model"] = with_counts(settings["model"])
         if not len(trace):
