@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.errors import ErrorKind, TracekitError
@@ -27,10 +28,11 @@ class Excerpt:
     is_start: whether the text has all the earlier lines. is_last: whether the log ends with it.
     memory: plain JSON that is handed from each excerpt to the next.
     keep: the reader adds the lines that the next excerpt must repeat.
-    needs: it adds lines in ascending order, and for each another line without which it means something else.
+    needs: it adds lines, and for each another line without which it means something else.
     doubts: it adds a clause for each sign that the whole log would be read differently.
     missing: it adds the columns that a mapping requires and that no line has had so far.
     shifts: it sets the lines that have a time, and what it has added to each of the times.
+    counters: by name, the lines that `count_on` has numbered, and their numbers.
     """
 
     at: str = ""
@@ -44,6 +46,7 @@ class Excerpt:
     doubts: list[str] = field(default_factory=list)
     missing: list[str] = field(default_factory=list)
     shifts: tuple[Int64, Int64] | None = None
+    counters: dict[str, tuple[Int64, Int64]] = field(default_factory=dict)
 
     @property
     def is_whole(self) -> bool:
@@ -59,6 +62,29 @@ class Excerpt:
         total: int = self.memory.get(name, 0) + int(np.count_nonzero(self.owns(lines)))
         self.memory[name] = total
         return total
+
+    def count_on(self, name: str, lines: Int64, groups: NDArray[Any], numbers: Int64) -> Int64:
+        """Turns numbers that count each group's lines in the text into those that count them in the log."""
+        earlier = np.array(self.memory.get("counters", {}).get(name, ()), np.int64)
+        distinct, group = np.unique(groups, return_inverse=True)
+        left_out = np.zeros(len(distinct), np.int64)
+        np.maximum.at(left_out, group[: len(earlier)], earlier - numbers[: len(earlier)])
+        numbers = numbers + left_out[group]
+        numbers[: len(earlier)] = earlier
+        self.counters[name] = lines, numbers
+
+        last_lines = np.zeros(len(distinct), np.int64)
+        np.maximum.at(last_lines, group, np.where(lines < self.own.stop, lines, 0))
+        self.keep += last_lines[last_lines > 0].tolist()
+        return numbers
+
+    def finest(self, name: str, step: int) -> int:
+        """Returns the finest precision that a column of times has had so far. A few lines may all have round times."""
+        if not self.is_piece:
+            return step
+        steps: dict[str, int] = self.memory.setdefault("resolutions", {})
+        steps[name] = min(step, steps.get(name, step))
+        return steps[name]
 
     def require_whole(self, what: str, step: str = "") -> None:
         """Raises `not_in_pieces` unless this is the whole log."""

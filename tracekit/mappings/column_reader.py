@@ -209,9 +209,8 @@ class ColumnReader:
             lines = self.rejects.line_of(self.table.lines)
             values = without_formula_errors(values, lines, self.rejects.source, self.guesses)
         step = resolution(values, unit) if source.constant is None else 1
-        if self.excerpt.is_piece and len(values.distinct):  # A few lines may all have round times.
-            finest, name = self.excerpt.memory.setdefault("resolutions", {}), f"{target}:{source.columns}"
-            step = finest[name] = min(step, finest.get(name, step))
+        if len(values.distinct):
+            step = self.excerpt.finest(f"{target}:{source.columns}", step)
         self.resolutions[target] = max(step, self.resolutions.get(target, 1))
         if target in INSTANTS:
             self.zones |= zones_of(values, unit)

@@ -79,6 +79,8 @@ def _note_calls(events: Events, log: Log, calls: Int64) -> None:
     is_open = is_call.copy()
     is_open[calls[(calls >= 0) & ~is_call]] = False
     log.excerpt.needs.append((lines, np.where(calls < 0, lines, lines[calls])))
+    # Without its response, a call that is repeated would seem open, and be kept forever.
+    log.excerpt.needs.append((lines[calls[calls >= 0]], lines[calls >= 0]))
     log.excerpt.keep += lines[is_open].tolist()
 
 

@@ -82,23 +82,27 @@ class Fields:
         known |= fields
         writers = self.log.writers.take(some.rows)
         if "process" in settings:
-            counter = self._count(some, writers) if COUNTER in names else {}
+            counter = self._count(some, writers, "file") if COUNTER in names else {}
             fields["process"] = _fill_in(settings.pop("process"), known | counter, len(some.rows))
         known["process"] = known.get("process", Values.absent(len(writers))).or_else(fields.get("process", writers))
         if COUNTER in names:
             is_of_file = clause.name == HEADER and "process" not in (*some.values, *clause.settings)
-            known |= self._count(some, writers if is_of_file else fields.get("process", writers))
+            counted = writers if is_of_file else fields.get("process", writers)
+            known |= self._count(some, counted, f"verb {some.line.clauses.index(clause)}")
         fields |= {name: _fill_in(value, known, len(some.rows)) for name, value in settings.items()}
         return {name: values.or_else(inherited.get(name, values)) for name, values in fields.items()}
 
-    def _count(self, some: Matches, process: Values) -> dict[str, Values]:
-        numbers = count_within(self.runs[some.rows], deduplicate(process).codes)
+    def _count(self, some: Matches, process: Values, counter: str) -> dict[str, Values]:
+        groups = deduplicate(process).codes
+        numbers = count_within(self.runs[some.rows], groups)
+        if self.log.excerpt.is_piece and any(some is own for own in self.matches):
+            numbers = self.log.excerpt.count_on(f"{some.line}: {counter}", self.log.numbers[some.rows], groups, numbers)
         return {COUNTER: Values.of_texts(pa.array(numbers).cast(pa.string()))}
 
     def _require_columns(self, some: Matches, clause: Clause, columns: Mapping[str, Values]) -> None:
         """Some lines may lack a column. If the whole log does, its name is wrong."""
         for name, values in columns.items():
-            if name == "process" or values.present.any() or not self.log.excerpt.is_whole:
+            if name == "process" or values.present.any() or not self.log.excerpt.is_last:
                 continue
             if self.columns.exists(name) or not (clause.is_event or name in clause.references):
                 continue

@@ -133,4 +133,6 @@ def _settle_line_order(trace: Trace) -> Trace:
         return trace
     if not index.present.all():
         return without_line_order(trace)
+    if (np.diff(index.values) > 0).all():  # The sample of a large run keeps the numbers of its rows.
+        return trace
     return replace(trace, columns={**trace.columns, "index": Column(np.arange(len(trace)))})

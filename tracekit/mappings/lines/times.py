@@ -117,19 +117,19 @@ def leading_times(log: Log, rows: Int64) -> Values:
     return _extract(log.texts, spelling).or_else(odd)
 
 
-def _at_start(spelling: str) -> str:
-    """A bare number is a time only if nothing precedes it."""
+def at_start(spelling: str) -> str:
+    """Returns the expression for a line's leading time. A bare number is a time only if nothing precedes it."""
     prefix = PREFIX if _CLOCK in spelling else r"^[ \t\[(<]*"
     return rf"{prefix}(?P<time>{spelling})(?:\D|$)"
 
 
 def _usual_spelling(log: Log, rows: Int64) -> str | None:
     texts = log.texts_at(rows[:: len(rows) // SAMPLE + 1])
-    counts = Counter({spelling: int(matching(texts, _at_start(spelling)).sum()) for spelling in SPELLINGS})
+    counts = Counter({spelling: int(matching(texts, at_start(spelling)).sum()) for spelling in SPELLINGS})
     # The first spellings are the longest, and the bare clock also fits their lines.
     most = max(counts.values())
     return next((spelling for spelling, number in counts.items() if 2 * number > most), None)
 
 
 def _extract(texts: pa.Array, spelling: str) -> Values:
-    return Values.of_bulk(extract_groups(texts, _at_start(spelling)).flatten()[0])
+    return Values.of_bulk(extract_groups(texts, at_start(spelling)).flatten()[0])

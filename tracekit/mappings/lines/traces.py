@@ -45,6 +45,7 @@ def build_run(path: Path, events: Events, translator: Translator, guesses: Guess
     events = _on_one_axis(events, translator, guesses)
     if "f" in events.columns:
         steps = {column: max(times.step for times in some) for column, some in translator.times.items()}
+        steps = {column: log.excerpt.finest(column, step) for column, step in steps.items()}
         events = complete_calls(events, log, steps, guesses)
     columns = {name: values for name, values in events.columns.items() if name not in (ORIGIN, WHOLE)}
     clocks = {name: from_arrow(columns.pop(name).texts()) for name in AS_WRITTEN.values() if name in columns}
