@@ -29,6 +29,7 @@ from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
 from tracekit.errors import TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.containers import is_pipe
+from tracekit.inputs.in_pieces.choice import formats_by_file
 from tracekit.inputs.paths import expand_glob
 from tracekit.inputs.rotation import has_live_file, named_alike
 from tracekit.report.ci.baseline import Baseline
@@ -197,7 +198,8 @@ def followed(
             stack.callback(lambda: file.close(remove=is_over))
         progress, notes = _resume(file, state is not None, names, terminal)
         room = resources.memory - BASE
-        inputs = [_open_log(log, config, room / TEXT_FACTOR / len(names)) for log in progress.logs]
+        formats = formats_by_file({name: _path_of(name) for name in names}, config, join=True)
+        inputs = [_open_log(log, formats[log.name], room / TEXT_FACTOR / len(names)) for log in progress.logs]
         for one in inputs:
             stack.callback(one.source.close)
         follower = Follower(inputs, Checker(progress, config, room, horizon), terminal, file)
@@ -270,10 +272,14 @@ def _can_resume(log: Log) -> bool:
         tail.close()
 
 
-def _open_log(log: Log, config: Config, max_text: float) -> Input:
-    path, formats = Path(log.name), config.settings(log.name).from_
+def _path_of(name: str) -> Path:
+    return Path("stdin" if name == "-" else name)
+
+
+def _open_log(log: Log, formats: Sequence[str], max_text: float) -> Input:
+    path = _path_of(log.name)
     if log.name == "-":
-        return Input(Path("stdin"), Feed.of_pipe(None), formats, None, max_text)
+        return Input(path, Feed.of_pipe(None), formats, None, max_text)
     source = Feed.of_pipe(path) if is_pipe(path) else Tail(path, log.position and log.position["source"])
     return Input(path, source, formats, log.position, max_text)
 

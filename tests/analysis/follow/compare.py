@@ -22,6 +22,7 @@ from tracekit.analysis.follow.sources import Chunk
 from tracekit.analysis.parts.rows import without_columns
 from tracekit.exports.jsonl import write
 from tracekit.inputs.config import Config
+from tracekit.inputs.in_pieces.choice import formats_by_file
 from tracekit.inputs.reading import read_trace
 from tracekit.results import Verdict
 
@@ -68,7 +69,8 @@ def follow(scripts, horizon=5000, room=1 << 32, **settings):
     """Follows scripts by name without any pause, and stops when they are used up. Returns the result and the screen."""
     screen = Screen()
     judge = checker.Checker(checker.Progress(list(map(Log, scripts))), Config(given=settings), room, horizon)
-    inputs = [Input(Path(name), script, settings.get("from_", ())) for name, script in scripts.items()]
+    formats = formats_by_file({name: Path(name) for name in scripts}, judge.config, join=True)
+    inputs = [Input(Path(name), script, formats[name]) for name, script in scripts.items()]
     one = follower.Follower(inputs, judge, screen, None)
     screen.after_round = lambda: any(script.pieces for script in scripts.values()) or one.stop()
     with patch.multiple(follower, POLL_S=0, REST=0), patch.multiple(checker, REST=0):

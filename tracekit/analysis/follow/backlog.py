@@ -13,6 +13,12 @@ from tracekit.analysis.follow.logs import Log, sample_of_run
 from tracekit.analysis.parts.census import Census, by_row, largest
 from tracekit.analysis.parts.clocks import arrives_early
 from tracekit.analysis.parts.large_run import Numbering, has_moved_times, outline_of
+from tracekit.analysis.parts.linking import (
+    Meanings,
+    find_meanings,
+    has_changed,
+    link_piece,
+)
 from tracekit.analysis.parts.ordering import EARLIEST, best_clock, moments, must_wait, readings
 from tracekit.analysis.parts.rows import LOST, compacted, conform, stack, where, with_columns, without_columns
 from tracekit.analysis.parts.sample import WEIGHT
@@ -23,11 +29,13 @@ from tracekit.errors import TracekitError
 from tracekit.execution import Execution, Options
 from tracekit.history.operations import client_rows
 from tracekit.inputs.config import Config
+from tracekit.inputs.in_pieces.dialect import doubt
 from tracekit.order.matching import Messages
 from tracekit.order.program import ProgramOrder
 from tracekit.order.real_time import compare_clocks
 from tracekit.registry import formats
 from tracekit.trace.columns import Column
+from tracekit.trace.guesses import guesses_among
 from tracekit.trace.join import in_folder
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -83,7 +91,10 @@ class Backlog:
         weights = joined.get(WEIGHT)
         assert weights is not None, "samples have weights"
         self.weights, sample = weights.values, without_columns(joined, [WEIGHT])
-        self._own = [conform(self._named(log), sample, sample.columns) for log in self._read]
+        meanings = find_meanings([log.sample for log in self._read], sample)
+        if past.sample is not None:
+            sample = _doubt_earlier_links(sample, past.sample, meanings)
+        self._own = [conform(link_piece(self._named(log), meanings), sample, sample.columns) for log in self._read]
         rows, clock = stack(self._own), best_clock(sample)
         self._traffic = self._messages_of(rows)
         clocks_differ = clock == "time_ns" and (past.clocks_differ or self._clocks_differ(sample))
@@ -263,6 +274,15 @@ def may_have_calls(log: Log) -> bool:
     """Whether a log is a client's, or is too short to tell."""
     readers = [formats().get(account.reader) for account in log.sample.accounts] if log.is_of_server else []
     return log.has_calls or (log.events < ENOUGH and not any(reader and reader.scattered for reader in readers))
+
+
+def _doubt_earlier_links(sample: Trace, earlier: Trace, meanings: Meanings) -> Trace:
+    """The windows that have been judged cannot be linked again."""
+    evidence = "later lines change which process a name means, or whether the order of lines counts"
+    doubts = (other.evidence for guess in guesses_among(earlier.inferred) for other in guess.alternatives)
+    if evidence not in doubts and not has_changed(earlier, sample, meanings):
+        return sample
+    return replace(sample, inferred=(*sample.inferred, doubt(evidence, "that matters")))
 
 
 def _refuse_moved_times(joined: Trace, logs: Sequence[Log]) -> None:

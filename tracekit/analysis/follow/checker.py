@@ -20,7 +20,7 @@ import numpy as np
 from tracekit.analysis.follow.backlog import ENOUGH, LOGICAL, Backlog, Past, may_have_calls
 from tracekit.analysis.follow.groups import MORE_MEMORY, Collected, Group, assign, best_cut, copy_of, look_ahead
 from tracekit.analysis.follow.inputs import Arrival
-from tracekit.analysis.follow.logs import Log, freeze, whole_run, with_servers_joined, with_unknown_calls
+from tracekit.analysis.follow.logs import Log, freeze, while_growing, whole_run, with_servers_joined, with_unknown_calls
 from tracekit.analysis.follow.shelf import WindowsByKey
 from tracekit.analysis.parts.analysis import comparable_models
 from tracekit.analysis.parts.cut import InTime
@@ -157,6 +157,11 @@ class Checker:
         self.ahead, self.holding_back = backlog.ahead(), backlog.holding_back()
         return violations, bool(count)
 
+    def postpone(self) -> None:
+        """Does no more work until a log has changed."""
+        self._outdated = set()
+        self.ahead = set()
+
     def backlog(self) -> Backlog:
         """Puts the waiting rows in order. Some log must have a summary."""
         logs = with_servers_joined(self.progress.logs)
@@ -276,7 +281,7 @@ class Checker:
     def _judge_servers(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:
         """Judges logs that are reread as a whole, where the other readings of their guesses can be tried."""
         unended = partial(_unended, [log for log in backlog.logs if not log.has_ended])
-        run = in_every_reading(unended, whole_run(self.progress.logs, self.config))
+        run = in_every_reading(unended, whole_run(list(map(while_growing, self.progress.logs)), self.config))
         return {} if _may_have_traitors(run) else judge(Execution(run, job.options), job, group.names)
 
     def _judge_backlog(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:

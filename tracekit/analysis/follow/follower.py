@@ -22,6 +22,7 @@ from tracekit.analysis.result import RunResult
 from tracekit.base.immutable import immutable_value
 from tracekit.base.threads import Task, sparing_one_processor
 from tracekit.base.words import count, listed
+from tracekit.errors import TracekitError
 from tracekit.results import Verdict, Violation
 from tracekit.trace.memory import release_freed
 
@@ -157,7 +158,7 @@ class Follower:
     def _work(self, is_behind: bool) -> None:
         started = time.monotonic()
         if self.checker.has_work and (is_behind or started >= self._judge_due):
-            violations, made_window = self.checker.advance()
+            violations, made_window = self._advance()
             self._judge_due = 0.0 if made_window else time.monotonic() + REST * (time.monotonic() - started)
             self._is_saved = False
             self._print(violations)
@@ -170,6 +171,17 @@ class Follower:
             self._save()
         if is_behind or not self.checker.has_work or started < self._judge_due:
             self.display.status(self._status(is_behind))
+
+    def _advance(self) -> tuple[list[Violation], bool]:
+        """A name that makes no sense so far may be that of a process whose first line is still to come."""
+        try:
+            return self.checker.advance()
+        except TracekitError as error:
+            if error.code != "TK213":
+                raise
+            self._tell_once(f"checking waits for more lines, because {error.summary} so far ({error.at})")
+            self.checker.postpone()
+            return [], False
 
     def _collect_garbage(self, made_window: bool) -> None:
         """What is derived from a window refers back to it, and has too few objects for the collector to start."""

@@ -8,11 +8,20 @@ from typing import Any
 
 from tracekit.analysis.follow.inputs import Arrival
 from tracekit.analysis.parts.census import Piece, sample_of_log
+from tracekit.analysis.parts.linking import (
+    as_one_log,
+    is_unlinked,
+    without_open_links,
+)
 from tracekit.analysis.parts.rows import stack
 from tracekit.analysis.parts.sample import sample_of
 from tracekit.base.statements import facts_of
+from tracekit.formats.excerpt import not_in_pieces
 from tracekit.inputs.config import Config
+from tracekit.inputs.logs import Origins
+from tracekit.inputs.readers import has_lines, mapping_in
 from tracekit.inputs.runs import as_run, join_aligned
+from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.run import SAMPLED
 from tracekit.trace.schema import Kind
@@ -124,9 +133,31 @@ class Log:
         return self.pieces[0]
 
 
+def while_growing(log: Log) -> Log:
+    """Returns a log without what only the end of the run can link. Logs that have any such thing are reread."""
+    if not log.is_reread or not is_unlinked(log.sample):
+        return log
+    rows = in_every_reading(without_open_links, log.rows())
+    return replace(log, pieces=[rows], summary=Piece.of(rows))
+
+
+def require_templates(logs: Sequence[Log], config: Config) -> None:
+    """Raises TracekitError TK212 if a template has matched no line, although all lines were read."""
+    if any(log.has_more or log.lost for log in logs):
+        return
+    read = [log for log in logs if log.summary]
+    formats = dict.fromkeys(format for log in read for format in config.settings(log.name).from_)
+    for format in filter(has_lines, formats):
+        from tracekit.inputs.described import require_matches
+
+        own = [log for log in read if format in config.settings(log.name).from_]
+        require_matches(mapping_in(format).lines, (account for log in own for account in log.sample.accounts))
+
+
 def with_servers_joined(logs: Sequence[Log]) -> list[Log]:
     """Puts one log in the place of the servers' logs that are reread. Joining may change their names and times."""
-    servers = [log for log in logs if log.is_of_server]
+    logs = list(map(while_growing, logs))
+    servers = [log for log in logs if log.is_of_server and not is_unlinked(log.sample)]
     if len(servers) < 2:
         return list(logs)
     rows = join_aligned([log.rows() for log in servers])
@@ -135,7 +166,7 @@ def with_servers_joined(logs: Sequence[Log]) -> list[Log]:
         has_more=any(log.has_more for log in servers), has_ended=all(log.has_ended for log in servers),
         lost=next((log.lost for log in servers if log.lost), ""),
     )  # fmt: skip
-    return [joined, *(log for log in logs if not log.is_of_server)]
+    return [joined, *(log for log in logs if all(log is not server for server in servers))]
 
 
 def freeze(logs: Sequence[Log]) -> None:
@@ -167,12 +198,29 @@ def whole_run(logs: Sequence[Log], config: Config) -> Trace:
 
 
 def _join(traces: Mapping[str, Trace], logs: Sequence[Log], config: Config) -> Trace:
-    run = as_run({log.declaring(config.settings(name).complete, None): (name,) for name, log in traces.items()}, config)
+    origins: Origins = {}
+    for log in (log for log in logs if log.name in traces):
+        rows = traces[log.name] if log.is_reread else as_one_log(traces[log.name])
+        origins[rows.declaring(config.settings(log.name).complete, None)] = (log.name,)
+    run = as_run(_only_run(origins), config)
     for log in logs:
         if log.lost:
             entry = SetAside(log.name, LOST_LINES, log.lost)
             run = replace(with_unknown_calls(run, log.lost), set_aside=SetAsides.of([entry]) + run.set_aside)
     return run
+
+
+def _only_run(logs: Origins) -> Origins:
+    """Raises TracekitError TK114 if `new-run` lines put the logs' events in different runs."""
+    if not any(map(is_unlinked, logs)):
+        return logs
+    from tracekit.inputs.described import group_described
+
+    first, *others = group_described(logs, lambda alike: [alike])
+    if others:
+        names = ", ".join(name for (name,) in logs.values())
+        raise not_in_pieces(names, "several runs (new-run)", "name the logs of one run")
+    return first
 
 
 def with_unknown_calls(trace: Trace, why: str) -> Trace:

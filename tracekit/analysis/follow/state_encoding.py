@@ -19,12 +19,18 @@ from tracekit.analysis.parts.scratch import from_tables, to_table
 from tracekit.analysis.parts.traffic import SentIds
 from tracekit.base.statements import Statement
 from tracekit.results import CheckResult
+from tracekit.trace.accounts import Account, Shape
 from tracekit.trace.guesses import Guess
 from tracekit.trace.trace import Trace
 
 ROW_FIELDS = ("process", "seq", "kind", "kept", "columns", "fragment", "outline")
 """The fields of a trace that go into its Arrow stream, or are not stored."""
-ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {SentIds: ("ranges", "remembered"), CheckResult: ("later_than",)}
+ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
+    SentIds: ("ranges", "remembered"),
+    CheckResult: ("later_than",),
+    Account: ("templates",),
+    Shape: ("likeness",),
+}
 """The fields that older states lack. Their defaults must say that nothing is known."""
 
 

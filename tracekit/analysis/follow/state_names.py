@@ -24,7 +24,7 @@ from tracekit.analysis.parts.windows import Windows
 from tracekit.base.statements import Assumed, Link, Why
 from tracekit.history.models.choice import Chosen
 from tracekit.results import Cause, CheckResult, Edge, Verdict, Violation, WitnessEvent
-from tracekit.trace.accounts import Account, Shape
+from tracekit.trace.accounts import Account, Shape, TemplateUse
 from tracekit.trace.guesses import Alternative
 from tracekit.trace.run import Run
 from tracekit.trace.trace import SetAside, SetAsides
@@ -51,6 +51,7 @@ CLASSES: Mapping[str, type[Any]] = {
     "set-aside": SetAside,
     "set-asides": SetAsides,
     "shape": Shape,
+    "template-use": TemplateUse,
     "verdict": Verdict,
     "violation": Violation,
     "why": Why,

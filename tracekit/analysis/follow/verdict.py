@@ -9,7 +9,7 @@ from tracekit.analysis.analyst import check_whole
 from tracekit.analysis.follow.backlog import Backlog
 from tracekit.analysis.follow.checker import LISTED, MAX_CULPRITS, Checker, Progress, feed, with_open_ends
 from tracekit.analysis.follow.groups import AFTERWARDS, Group
-from tracekit.analysis.follow.logs import Log, whole_run
+from tracekit.analysis.follow.logs import Log, require_templates, whole_run
 from tracekit.analysis.follow.shelf import WindowsByKey
 from tracekit.analysis.parts.analysis import comparable_models
 from tracekit.analysis.parts.judging import Job
@@ -37,6 +37,7 @@ def final_result(checker: Checker, is_cut_short: bool) -> RunResult:
     progress, logs = checker.progress, checker.progress.logs
     for log in logs:
         log.lost = log.lost or log.maybe_lost
+    require_templates(logs, checker.config)
     if not any(log.events for log in logs):
         return _without_events(logs)
     is_whole = not is_cut_short and all(log.summary and log.sample.complete and not log.lost for log in logs)

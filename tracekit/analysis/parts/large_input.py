@@ -35,6 +35,7 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.execution import Execution, Options
 from tracekit.formats.text import head_of
 from tracekit.inputs.config import Config
+from tracekit.inputs.in_pieces.choice import formats_by_file
 from tracekit.inputs.in_pieces.kept_lines import read_sifted
 from tracekit.inputs.paths import Files
 from tracekit.inputs.readers import file_names_of, is_mapping, with_file_names
@@ -57,8 +58,8 @@ PIECES_IN_MEMORY = 8
 """A task must have room for the analysis of this many pieces."""
 
 Task = tuple[Callable[..., Any], tuple[Any, ...]]
-Key = tuple[str, tuple[str, ...]]
-"""A file and the formats with which it is read."""
+Key = tuple[str, tuple[str, ...], tuple[str | None, ...]]
+"""A file, the formats with which it is read, and what each of them calls its process."""
 
 
 @contextmanager
@@ -99,7 +100,8 @@ class LargeInput:
     def read(self, files: Files, config: Config, read: Reader, **more: Any) -> Inputs:
         """Does what `read_runs` does, but returns samples in place of the runs that can be read in pieces."""
         self._files, self._config = files, config
-        self._survey([(file, _stated(config.settings(name).from_)) for name, file in files.paths.items()])
+        formats = formats_by_file(files.paths, config)
+        self._survey([(file, _stated(formats[name])) for name, file in files.paths.items()])
         inputs = read_runs(files, config, partial(self._read_sample, read), **more)
         self._origins = inputs.runs
         return inputs
@@ -109,12 +111,12 @@ class LargeInput:
         plans: dict[Key, tuple[Path, list[Task]]] = {}
         for file, formats in files:
             try:
-                plans[str(file), tuple(formats)] = (
+                plans[_key(file, formats)] = (
                     file,
                     self._tasks(file if isinstance(file, JoinedPath) else existing(file), formats),
                 )
             except TracekitError as error:
-                self._outcomes[str(file), tuple(formats)] = error
+                self._outcomes[_key(file, formats)] = error
         tasks = [task for _, some in plans.values() for task in some]
         outcomes = self.place.tasks("reading", _attempt, tasks)
         for key, (file, some) in plans.items():
@@ -154,8 +156,8 @@ class LargeInput:
 
     def _read_sample(self, read: Reader, file: Path, formats: Sequence[str]) -> list[Trace]:
         """A `Reader`. A file that cannot be read in pieces is read whole, if the lines that matter fit."""
-        key = str(file), tuple(formats)
-        if key not in self._outcomes or isinstance(file, JoinedPath) or any(map(file_names_of, formats)):
+        key = _key(file, formats)
+        if key not in self._outcomes or isinstance(file, JoinedPath):
             self._survey([(file, formats)])
         log = self._outcomes[key]
         if isinstance(log, Log):
@@ -246,6 +248,11 @@ class LargeInput:
         return {sample: partial(result_of, sample) for sample in tasks}
 
 
+def _key(file: Path, formats: Sequence[str]) -> Key:
+    processes = (names.get(str(file)) or names.get(file.name) for names in map(file_names_of, formats))
+    return str(file), tuple(formats), tuple(processes)
+
+
 def _attempt(function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
     """A task that returns its error, which concerns only its own file. Without scratch, nothing can go on."""
     try:
@@ -301,9 +308,12 @@ def _stated(formats: Sequence[str]) -> list[str]:
 
 
 def _absolute(format: str) -> str:
-    if lines_of_format(format) or not is_mapping(format):
+    if not is_mapping(format):
         return format
-    return with_file_names(str(Path(format).absolute()), file_names_of(format))
+    names = file_names_of(format)
+    absolute_names = {str(Path(file).absolute()): name for file, name in names.items()}
+    location = format if lines_of_format(format) else str(Path(format).absolute())
+    return with_file_names(location, {**names, **absolute_names})
 
 
 def _files_everywhere(files: Files) -> Files:

@@ -10,6 +10,11 @@ from pathlib import Path
 import numpy as np
 
 from tracekit.analysis.parts.census import Census, by_row, largest, untriable
+from tracekit.analysis.parts.linking import (
+    Meanings,
+    find_meanings,
+    link_piece,
+)
 from tracekit.analysis.parts.rows import LOST, conform, with_columns, without_columns
 from tracekit.analysis.parts.sample import WEIGHT
 from tracekit.analysis.parts.survey import Log, Stretch
@@ -43,6 +48,7 @@ class Source:
     first_row: int
     positions: Sequence[Int64] | None
     shared_name: str | None
+    meanings: Meanings
 
     def pieces(self, outline: Outline, columns: Collection[str]) -> Iterator[Trace]:
         """Yields the pieces with the run's processes, types and numbers."""
@@ -57,7 +63,7 @@ class Source:
             if stretch.offsets is not None:
                 piece = replace(piece, seq=piece.seq + by_row(piece, processes, stretch.offsets[number]))
             piece = in_folder(replace(piece, path=self.shared_name)) if self.shared_name else piece
-            piece = replace(conform(piece, outline.sample, names), outline=outline)
+            piece = replace(conform(link_piece(piece, self.meanings), outline.sample, names), outline=outline)
             if self.positions is not None:
                 position = ProgramOrder.of(piece).index + by_row(piece, processes, self.positions[number])
                 piece = with_columns(piece, **{LOST: Column(piece.seq - position)})
@@ -101,11 +107,13 @@ class LargeRun:
         concatenated = len(logs) > 1 or (len(numbering.events) > 1 and turns < len(numbering.events))
         outline = outline_of(sample, numbering, concatenated, largest([log.overlap for log in logs]))
         names = [Path(log.sample.path or "").name for log in logs]
+        meanings = find_meanings([log.sample for log in logs], sample)
         sources, first_row, positions = [], 0, iter(numbering.positions)
         for log, name in zip(logs, names, strict=True):
             for stretch in log.stretches:
                 own = [next(positions) for _ in stretch.censuses] if numbering.positions else None
-                sources.append(Source(stretch, first_row, own, log.sample.path if names.count(name) > 1 else None))
+                shared_name = log.sample.path if names.count(name) > 1 else None
+                sources.append(Source(stretch, first_row, own, shared_name, meanings))
             first_row += 0 if log.sample.kept is None else int(log.sample.kept.max(initial=-1)) + 1
         return cls(outline, weights.values, sources, numbering.in_order)
 

@@ -12,9 +12,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.analysis.parts.cut import first_of_each, last_of_each
+from tracekit.analysis.parts.linking import (
+    is_unlinked,
+)
 from tracekit.analysis.parts.rows import FEW_STRINGS, compacted, with_columns
 from tracekit.base.arrays import Bool, Int64, factorize
 from tracekit.history.operations import client_rows
+from tracekit.mappings.lines.names import NAMES
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.trace import Trace
 
@@ -64,6 +68,9 @@ def _examples(trace: Trace) -> Bool:
             chosen |= first_of_each(
                 values.present, values.values, trace.kind, _names(trace) * (name == "fault.process")
             )
+    if is_unlinked(trace):
+        for names in filter(None, map(trace.get, NAMES)):
+            chosen |= first_of_each(names.present, names.values)
     return chosen
 
 

@@ -13,6 +13,9 @@ from pathlib import Path
 import numpy as np
 
 from tracekit.analysis.parts.census import Census, Piece, count_on, sample_of_log, with_metadata_of_all
+from tracekit.analysis.parts.linking import (
+    as_one_log,
+)
 from tracekit.analysis.parts.scratch import Scratch
 from tracekit.analysis.parts.splits import InMemory, RowGroups, Split, Stored
 from tracekit.base.arrays import Int64
@@ -97,7 +100,7 @@ def log_of(surveyed: Sequence[Surveyed], path: Path) -> Log:
         own = slice(start, start := start + len(some))
         censuses, has_repeats = [piece.census for piece in pieces[own]], any(piece.dropped_repeats for piece in some)
         stretches.append(Stretch(split, censuses, offsets[own] or None, has_repeats))
-    return Log(sample, stretches, overlap)
+    return Log(as_one_log(sample), stretches, overlap)
 
 
 def _describe_table(sample: Trace, pieces: Sequence[Trace], splits: Sequence[Split], path: Path) -> Trace:

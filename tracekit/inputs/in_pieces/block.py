@@ -10,6 +10,7 @@ from typing import NamedTuple
 import numpy as np
 
 from tracekit.formats.text import constant, offsets_of
+from tracekit.trace.accounts import Account
 from tracekit.trace.columns import Column
 from tracekit.trace.guesses import with_evidence
 from tracekit.trace.run import SAMPLED
@@ -70,16 +71,18 @@ class Block:
         place = rf"(?<!\S){re.escape(self.name)}:(\d{{1,18}})"
         return re.sub(place, lambda match: "{}:{}".format(*self._place(int(match[1]))), text)
 
+    def _relocate_account(self, account: Account) -> Account:
+        shapes = tuple(replace(shape, place=self.relocate_text(shape.place)) for shape in account.shapes)
+        uses = tuple(replace(use, place=self.relocate_text(use.place)) for use in account.templates)
+        return replace(account, source=self.file, shapes=shapes, templates=uses)
+
     def relocate(self, trace: Trace, *, has_own_lines: bool) -> Trace:
         """Makes the events of the new lines, and the metadata, point at the log."""
         columns, moved = dict(trace.columns), self.relocate_text
         if not has_own_lines and (line := trace.get("line")) is not None:
             columns["line"] = Column(line.values.astype(np.int64) + self.shift)
             columns["source"] = constant(self.file, len(trace))
-        accounts = tuple(
-            replace(account, source=self.file, shapes=tuple(replace(s, place=moved(s.place)) for s in account.shapes))
-            for account in trace.accounts
-        )
+        accounts = tuple(map(self._relocate_account, trace.accounts))
         skipped = tuple(replace(entry, place=moved(entry.place)) for entry in trace.set_aside.first)
         other = {
             key: moved(value) if key == SAMPLED and isinstance(value, str) else value

@@ -10,12 +10,13 @@ from typing import TYPE_CHECKING
 from tracekit.formats.compression import compression_of
 from tracekit.formats.excerpt import not_in_pieces
 from tracekit.formats.text import UTF_16_MARKS, head_of
+from tracekit.inputs.config import Config
 from tracekit.inputs.containers import TAR, ZIP
 from tracekit.inputs.in_pieces.dialect import Dialect
 from tracekit.inputs.in_pieces.jepsen import Lines, Maps
 from tracekit.inputs.in_pieces.native import Csv, JsonLines
 from tracekit.inputs.memory_files import MemoryPath
-from tracekit.inputs.readers import choose_reader, is_mapping, mapping_in
+from tracekit.inputs.readers import choose_reader, file_names_of, has_lines, is_mapping, mapping_in, with_file_names
 from tracekit.inputs.reading import read_with_best_format, validate_format
 from tracekit.inputs.recognition import NATIVE
 from tracekit.inputs.wrappers import is_wrapped
@@ -25,8 +26,23 @@ if TYPE_CHECKING:
     from tracekit.mappings.mapping import MappingFile
 
 
+def formats_by_file(files: Mapping[str, Path], config: Config, *, join: bool = False) -> dict[str, Sequence[str]]:
+    """Returns the formats of each file. Those with templates carry the files' names as processes."""
+    formats: dict[str, Sequence[str]] = {name: config.settings(name).from_ for name in files}
+    for shared in set(formats.values()):
+        if not any(map(has_lines, shared)):
+            continue
+        from tracekit.inputs.described import name_files
+
+        alike = {name: file for name, file in files.items() if formats[name] == shared}
+        names = name_files(alike.values(), join=join or bool(config.settings(*alike).join))
+        named = [with_file_names(format, names) if has_lines(format) else format for format in shared]
+        formats |= dict.fromkeys(alike, named)
+    return formats
+
+
 def choose_format(path: Path, formats: Sequence[str], start: bytes, *, can_open: bool) -> dict[str, str]:
-    """Returns the `name` of the format, or the text of a `draft`.
+    """Returns the `name` of the format, or the text of a `draft`, and the `process` that the file has been named.
 
     start: the first lines of the log. can_open: whether the rest can be searched through `path`.
 
@@ -46,6 +62,8 @@ def choose_format(path: Path, formats: Sequence[str], start: bytes, *, can_open:
     choice = choose_reader(path if can_open else sample, head, format, sample=sample)
     if choice.draft:
         return {"name": "", "draft": choice.draft}
+    if process := file_names_of(choice.name).get(str(path)):
+        return {"name": choice.name, "process": process}
     return {"name": choice.name}
 
 
@@ -77,9 +95,16 @@ def dialect_of(path: Path, choice: Mapping[str, str]) -> Dialect:
     from tracekit.inputs.in_pieces.mapped import Mapped
     from tracekit.mappings.mapping import UNSAVED, parse_mapping
 
-    if mapping := mapping_of(name) if name else parse_mapping(choice["draft"], UNSAVED):
+    if "process" in choice:
+        name = with_file_names(name, {str(path): choice["process"]})
+    mapping = mapping_of(name) if name else parse_mapping(choice["draft"], UNSAVED)
+    if mapping is None:
+        raise not_in_pieces(str(path), f"the format {name}, whose reader needs the whole file")
+    if not mapping.lines:
         return Mapped(mapping, str(path))
-    raise not_in_pieces(str(path), f"the format {name}, whose reader needs the whole file")
+    from tracekit.inputs.in_pieces.described import Described
+
+    return Described(mapping, str(path))
 
 
 def mapping_of(name: str) -> MappingFile | None:

@@ -45,11 +45,15 @@ class Mapped(Dialect):
     def __init__(self, mapping: MappingFile, at: str) -> None:
         self.mapping, self.kind = mapping, mapping.layout.kind
         self.is_table = self.kind == "csv"
-        targets = {source.target for source in mapping.operation}
+        targets = self._targets()
         self.has_intervals = bool(targets & {"start", "duration"})
         self.computes_ends = targets >= {"start", "duration"} and "end" not in targets
         if obstacle := self._obstacle():
             raise not_in_pieces(at, f"{mapping.title} {obstacle}")
+
+    def _targets(self) -> set[str]:
+        """Returns the columns that a line with a whole call gives."""
+        return {source.target for source in self.mapping.operation}
 
     def _obstacle(self) -> str | None:
         mapping, sources = self.mapping, self.mapping.sources
@@ -87,7 +91,7 @@ class Mapped(Dialect):
 
     def read(self, file: Path, block: Block, excerpt: Excerpt) -> Reading:
         """Also keeps a line of each shape, with which the lines that are not understood will be compared."""
-        trace = read_with(file, self.mapping, block.text if _is_plain(block.text, self.mapping) else None, excerpt)
+        trace = self._apply(file, block, excerpt)
         lines = event_lines(trace)
         excerpt.keep += _of_each_shape(block, lines[lines < excerpt.own.stop], excerpt).tolist()
         excerpt.keep = [line for line in excerpt.keep if self.is_record(block.bytes_of(line))]
@@ -101,6 +105,13 @@ class Mapped(Dialect):
             guesses.append(doubt(evidence, "the two calls follow each other", reverses=(PASS,)))
         made_up = {"op", "time_ns"} if self.has_intervals else {"op"} if OP_NAME in trace else set()
         return Reading(replace(trace, inferred=(*trace.inferred, *guesses)), lines, frozenset(made_up))
+
+    def _apply(self, file: Path, block: Block, excerpt: Excerpt) -> Trace:
+        return read_with(file, self.mapping, self._plain_text(block), excerpt)
+
+    def _plain_text(self, block: Block) -> bytes | None:
+        """Returns the text of a block, unless it has to be decoded."""
+        return block.text if not self.mapping.layout.encoding and block.text.isascii() else None
 
     def number(self, piece: Trace, reading: Reading, excerpt: Excerpt) -> Trace:
         """Continues the numbers of operations."""
@@ -125,10 +136,6 @@ class Mapped(Dialect):
             rows = np.flatnonzero(reading.lines < excerpt.own.stop)
             lasts = rows[first_and_last(reading.trace.process[rows])[1]]
             excerpt.memory["ends"] = _last_times(reading.trace, lasts[isin(reading.lines[lasts], context)])
-
-
-def _is_plain(text: bytes, mapping: MappingFile) -> bool:
-    return not mapping.layout.encoding and text.isascii()
 
 
 def _of_each_shape(block: Block, lines: Int64, excerpt: Excerpt) -> Int64:

@@ -68,6 +68,9 @@ class Stream:
         except TracekitError as error:
             if error.at and error.at.startswith((f"{self.path}, line", f"{block.name}, line")):
                 error.at = block.relocate_text(error.at.replace(str(self.path), at, 1))
+            if error.found and error.found.startswith(f"{block.name}:"):
+                place, gap, text = error.found.partition("  ")
+                error.found = block.relocate_text(place) + gap + text
             raise
         if reading.is_provisional and may_wait:
             return None

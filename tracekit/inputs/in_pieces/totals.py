@@ -10,7 +10,7 @@ from typing import Any
 from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.formats.accounting import MAX_SHAPES
 from tracekit.formats.tallies import CARRIED, Tally, tally_of
-from tracekit.trace.accounts import UNMATCHED, Account, Shape
+from tracekit.trace.accounts import UNMATCHED, Account, Shape, TemplateUse, joint_uses
 from tracekit.trace.guesses import ANY_FIELD, Alternative, Guess
 from tracekit.trace.run import SAMPLED
 from tracekit.trace.trace import NO_EVENT, SetAside, SetAsides, Trace
@@ -164,7 +164,7 @@ def _matters(shape: Shape, trace: Trace) -> bool:
 
 def _sum(earlier: Account, later: Account) -> Account:
     shapes: dict[object, Shape] = {}
-    for shape in (*earlier.shapes, *later.shapes):
+    for shape in sorted((*earlier.shapes, *later.shapes), key=lambda shape: -shape.likeness):
         key: object = (_form(shape), frozenset(shape.fields))
         if key not in shapes and len(shapes) >= MAX_SHAPES:
             key = frozenset(shape.fields)
@@ -172,12 +172,14 @@ def _sum(earlier: Account, later: Account) -> Account:
     return Account(
         later.source, later.reader, later.unit, earlier.total + later.total, earlier.used + later.used,
         earlier.ignored + later.ignored, tuple(sorted(shapes.values(), key=lambda s: (s.count, not s.fields))),
+        templates=tuple(joint_uses([earlier, later])),
     )  # fmt: skip
 
 
 def _account_from(entry: Mapping[str, Any]) -> Account:
     shapes = tuple(Shape(**{**shape, "fields": tuple(shape["fields"])}) for shape in entry["shapes"])
-    return Account(**{**entry, "shapes": shapes, "notes": ()})
+    uses = tuple(TemplateUse(**use) for use in entry.get("templates", ()))
+    return Account(**{**entry, "shapes": shapes, "templates": uses, "notes": ()})
 
 
 def statement_to_json(statement: str) -> dict[str, Any]:

@@ -1,0 +1,254 @@
+"""Logs that templates describe get the same events and verdicts in pieces, in parts and while they are followed."""
+
+import json
+import random
+from pathlib import Path
+
+import pytest
+
+import tracekit
+from tests.analysis.follow.compare import Script, at_random_paces, follow
+from tests.analysis.parts.forcing import analyze, force_parts, verdicts
+from tests.inputs.in_pieces import doubts, events, every_line, feed, random_cuts
+from tracekit.analysis.follow import rereading
+from tracekit.analysis.parts.linking import as_one_log
+from tracekit.analysis.parts.rows import stack
+from tracekit.base import shell
+from tracekit.base.line_options import format_of_lines
+from tracekit.errors import TracekitError
+from tracekit.inputs.readers import with_file_names
+
+LEADER = "leads term {term} => leader"
+VOTE = "votes for {candidate} in {term} => vote"
+STEPS = 60
+
+
+def clock(ms):
+    return f"12:00:{ms // 1000:02}.{ms % 1000:03}"
+
+
+# Each yields the file and the text of the lines of step k. a and b are different nodes.
+
+
+def raft(k, a, b, bug):
+    yield f"node{b}/out.log", f"{clock(k * 10)} votes for {a} in {k}"
+    yield f"node{a}/out.log", f"{clock(k * 10)} votes for node{a} in {k}"
+    yield f"node{a}/out.log", f"{clock(k * 10 + 1)} votes for {b if bug else a} in {k}"
+    yield f"node{a}/out.log", f"{clock(k * 10 + 2)} leads term {k}"
+    yield "node9/out.log", "idle"
+
+
+def counted(k, a, b, bug):
+    for node in (1, 2, 3):
+        yield "all.log", f"n{node} applied sét x={k + (bug and node == a)}"
+
+
+def headers(k, a, b, bug):
+    for node in (a, b if bug else a):
+        yield "all.log", f"== server {node}"
+        yield "all.log", f"leads term {k}"
+
+
+def lock(k, a, b, bug):
+    """The times are inherited. Late in the log they tie, so that the order of the lines counts."""
+    yield "all.log", f"{clock(k * 10 if k < 20 else k // 2 * 20)} tick"
+    yield "all.log", f"n{a} enters"
+    if bug:
+        yield "all.log", f"n{b} enters"
+        yield "all.log", f"n{b} leaves"
+    yield "all.log", f"n{a} leaves"
+
+
+def commit(k, a, b, bug):
+    for node in (1, 2, 3):
+        yield f"n{node}.log", f"{clock(k * 10)} prepared t{k}"
+        yield f"n{node}.log", f"{clock(k * 10 + 5)} {'aborted' if bug and node == a else 'committed'} t{k}"
+
+
+def lamport(k, a, b, bug):
+    yield f"n{a}.log", f"sent m{k} to {b} at {2 * k}"
+    yield f"n{b}.log", f"got m{k} from {a} at {2 * k + 1 - bug}"
+
+
+def repeated_ids(k, a, b, bug):
+    for file, text in lamport(k, a, b, bug):
+        yield file, text.replace(f"m{k}", "ping")
+
+
+def vectors(k, a, b, bug):
+    yield "n1.log", f"sent m{k} at [{k}, 0]"
+    yield "n2.log", f"got m{k} at [{k - bug}, {k}]"
+
+
+def whole_calls(k, a, b, bug):
+    yield "all.log", f"{clock(k * 20 + 5)} c{a} put x {k} in 3 ms"
+    yield "all.log", f"{clock(k * 20 + 15)} c{b} get x {k - bug} in 3 ms"
+    if k % 25 == 0:
+        yield "all.log", f"{clock(k * 20 + 16)} s{k} crashed"
+
+
+def requests(k, a, b, bug):
+    yield "all.log", f"c{a} asks w{k} put {k}"
+    yield "all.log", f"done w{k}"
+    yield "all.log", f"c{a} asks q{k} get"
+    yield "all.log", f"c{b} asks r{k} get"
+    yield "all.log", f"reply q{k} is {k}"
+    yield "all.log", f"reply r{k} is {k - bug}"
+
+
+def table(k, a, b, bug):
+    if k == 1:
+        yield "all.csv", "node,what,epoch"
+    yield "all.csv", f"n{a},won,{k}"
+    yield "all.csv", f"n{b},{'won' if bug else 'lost'},{k}"
+
+
+def one_run(k, a, b, bug):
+    if k == 1:
+        yield "all.log", "=== RUN"
+    for node in (a, b if bug else a):
+        yield "all.log", f"server {node}\nleads term {k}"
+
+
+IN_PIECES = {
+    raft: [LEADER, VOTE],
+    counted: ["{process} applied {command...} => apply index={#}"],
+    headers: ["== server {process} => header", LEADER],
+    lock: ["{process} enters => grant", "{process} leaves => release"],
+    commit: ["prepared {txn} => prepared", "committed {txn} => committed", "aborted {txn} => aborted?"],
+    lamport: ["sent {message} to {peer} at {lamport} => send", "got {message} ... at {lamport} => receive"],
+    whole_calls: [
+        "{process} put {key} {value} in {took_ms} ms => write",
+        "{process} get {key} {value} in {took_ms} ms => read",
+        "{process} crashed => crash",
+    ],
+    requests: [
+        "{process} asks {request} put {value} => call f=write",
+        "{process} asks {request} get => call f=read",
+        "done {request} => ok",
+        "reply {request} is {value} => ok",
+    ],
+    table: ["won => leader process={node} term={epoch}"],
+}
+LINES = IN_PIECES | {
+    repeated_ids: [
+        "sent {message} to {peer} at {lamport} => send",
+        "got {message} from {peer} at {lamport} => receive",
+    ],
+    vectors: ["sent {message} at {vclock} => send", "got {message} at {vclock} => receive"],
+    one_run: ["=== RUN => new-run", r"server {process}\nleads term {term} => leader"],
+}
+
+
+@pytest.fixture(autouse=True)
+def _apart(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(rereading, "REST", 0)
+
+
+def write(system, has_bug, seed=0):
+    draw = random.Random(seed)
+    texts = {}
+    for step in range(1, STEPS + 1):
+        for file, text in system(step, *draw.sample((1, 2, 3), 2), has_bug and step == 41):
+            noise = "" if system is table else "nothing to do\n" * draw.randrange(3)
+            texts[Path(file)] = f"{texts.get(Path(file), '')}{noise}{text}\n"
+    for path, text in texts.items():
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(text, "utf-8")
+    return sorted(texts)
+
+
+def follow_lines(scripts, lines, **options):
+    return follow(scripts, from_=(format_of_lines(lines),), **options)
+
+
+def counts(trace):
+    return [(one.total, one.used, one.ignored, one.templates) for one in trace.accounts]
+
+
+@pytest.mark.parametrize("system", IN_PIECES)
+def test_resumed_pieces_have_the_events_and_counts_of_the_whole_log(system, seed=0):
+    path = write(system, True, seed)[0]
+    formats = [with_file_names(format_of_lines(LINES[system]), {str(path): "named"})]
+    whole = tracekit.read_trace(path, formats)
+    cuts = sorted([*every_line(path)[:2], *random_cuts(path, seed, 6)])
+    rows = as_one_log(stack(feed(path, formats, cuts, resume=True)))
+    assert not doubts(rows)
+    assert counts(rows) == counts(whole)
+    assert rows.run == whole.run
+    assert with_calls_renumbered(events([rows])) == with_calls_renumbered(events([whole]))
+
+
+def with_calls_renumbered(rows):
+    numbers = {}
+    return [row | {"op": numbers.setdefault(row.get("op"), len(numbers))} for row in rows]
+
+
+@pytest.mark.sweep(quick=2)
+@pytest.mark.parametrize("has_bug", [False, True])
+@pytest.mark.parametrize("system", LINES)
+def test_a_run_in_parts_gets_the_same_verdicts(system, has_bug, monkeypatch, capsys, seed=0):
+    arguments = shell.inputs(write(system, has_bug, seed), [format_of_lines(LINES[system])])
+    whole_code, (whole,), _ = analyze(capsys, *arguments)
+    force_parts(monkeypatch, 80, 1500)
+    code, (merged,), _ = analyze(capsys, *arguments)
+    assert verdicts(merged) == verdicts(whole)
+    assert code == whole_code == has_bug
+
+
+@pytest.mark.sweep(quick=2)
+@pytest.mark.parametrize("has_bug", [False, True])
+@pytest.mark.parametrize("system", LINES)
+def test_a_followed_run_gets_the_same_verdict(system, has_bug, seed=0, horizon=5000):
+    scripts = at_random_paces(write(system, has_bug, seed), random.Random(seed), 4)
+    result, screen = follow_lines(scripts, LINES[system], horizon=horizon)
+    assert result.exit_code == has_bug, [check.reasons for check in result.required]
+    assert bool(screen.violations) == has_bug
+    if has_bug and system in IN_PIECES:
+        assert screen.early
+
+
+def test_a_template_may_match_late_but_must_match_by_the_end():
+    first = [b"leads term 1\nvoted for 2 in 1\n", b"idle\n" * 50]
+    scripts = {"n1.log": Script([*first, b"votes for 2 in 2\n"]), "n2.log": Script([b"leads term 2\n"])}
+    assert follow_lines(scripts, [LEADER, VOTE])[0].exit_code == 0
+    with pytest.raises(TracekitError, match=r"TK212(.|\n)*n1\.log:2  voted"):
+        follow_lines({"n1.log": Script(first, closes=False)}, [LEADER, VOTE])
+
+
+def test_a_candidate_may_log_its_first_line_later():
+    scripts = {"ann.log": Script([b"votes for bob in 1\n"]), "bob.log": Script([b"", b"", b"leads term 1\n"])}
+    assert follow_lines(scripts, [LEADER, VOTE])[0].exit_code == 0
+
+
+def test_a_name_that_changes_its_meaning_after_a_window_blocks_a_pass():
+    votes = "".join(f"n1 votes for 2 in {term}\n" for term in range(1, 200)).encode()
+    scripts = {"all.log": Script([votes, b"", b"n2 votes for 2 in 300\n"])}
+    assert follow_lines(scripts, ["{process} " + VOTE], horizon=5)[0].exit_code == 3
+
+
+def test_an_error_names_the_line_in_the_file():
+    scripts = {"n1.log": Script([b"leads term 1\n" * 100, b"leads term two\n"])}
+    with pytest.raises(TracekitError, match=r"n1\.log:101"):
+        follow_lines(scripts, [LEADER])
+
+
+def test_a_column_that_no_line_has_is_an_error():
+    scripts = {"n1.log": Script([b"sent at 1\n", b"sent at 2\n"])}
+    with pytest.raises(TracekitError, match="neither a placeholder"):
+        follow_lines(scripts, ["sent at {lamport} => send message={id}"])
+
+
+@pytest.mark.parametrize("second", ["n1.log", "n2.log"])
+def test_several_runs_cannot_be_followed(second):
+    scripts = {"n1.log": Script([b"RUN\nleads term 1\n"]), "n2.log": Script([b"RUN\n"])}
+    scripts[second].pieces.append(b"RUN\nleads term 1\n")
+    with pytest.raises(TracekitError, match="TK114"):
+        follow_lines(scripts, ["RUN => new-run", LEADER])
+
+
+def test_a_log_in_a_known_format_is_not_ignored():
+    event = {"process": "n2", "kind": "internal", "name": "raft.become_leader", "raft.term": 1}
+    scripts = {"n1.log": Script([b"leads term 1\n"]), "n2.jsonl": Script([f"{json.dumps(event)}\n".encode()])}
+    assert follow_lines(scripts, [LEADER])[0].exit_code == 1
