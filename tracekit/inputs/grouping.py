@@ -9,6 +9,7 @@ from pathlib import Path
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed
 from tracekit.inputs.aligning import MAX_ZONE_HOURS, on_nearest_days, time_range
+from tracekit.inputs.readers import is_function
 from tracekit.inputs.series import follow_each_other
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
@@ -94,7 +95,7 @@ def is_mapped(log: Trace) -> bool:
     """Whether it is a program's own log, which a mapping has read."""
     from tracekit.mappings.shipped import FORMATS
 
-    if UNLINKED in log.run.other:
+    if UNLINKED in log.run.other or any(is_function(one.reader) for one in log.accounts):
         return True
     shipped = {format.name for format in FORMATS}
     return any(one.reader in (DRAFTED, *shipped) or one.reader.endswith(".toml") for one in log.accounts)

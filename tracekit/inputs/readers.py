@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from tracekit.base.line_options import lines_of_format
+from tracekit.base.usercode import names_file
 from tracekit.errors import TracekitError
 from tracekit.formats.format import Format
 from tracekit.formats.text import Clues, head_of, is_binary, read_bytes
@@ -29,6 +30,11 @@ Reading = Callable[[], list[Trace]]
 def is_mapping(format: str | None) -> bool:
     """Whether a value of ``--from`` is a mapping's file, or stands for the values of ``--line``."""
     return bool(format and (format.endswith(".toml") or lines_of_format(format)))
+
+
+def is_function(format: str) -> bool:
+    """Whether a value of ``--from`` names a reader function, as in ``reader.py:events``."""
+    return names_file(format) and not is_mapping(format)
 
 
 def has_lines(format: str | None) -> bool:

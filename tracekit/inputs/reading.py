@@ -17,6 +17,7 @@ from tracekit.inputs.memory_files import MemoryPath, with_origin
 from tracekit.inputs.readers import (
     file_names_of,
     has_lines,
+    is_function,
     is_mapping,
     mapping_in,
     read_log,
@@ -141,6 +142,11 @@ def existing(path: str | os.PathLike[str]) -> Path:
 
 
 def _read_file(file: Path, format: str | Sequence[str] | None, progress: Progress | None) -> list[Trace]:
+    formats = [format] if isinstance(format, str) else list(format or ())
+    if any(map(is_function, formats)):
+        from tracekit.inputs.reader_functions import read_with_function
+
+        return read_with_function(formats, [file])[0]
     if format is not None and not isinstance(format, str):
         if len(format) > 1:
             return read_with_best_format(file, format, progress)[1]

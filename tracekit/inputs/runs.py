@@ -18,8 +18,8 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.logs import Logs, Origins
 from tracekit.inputs.paths import Files, find_files
-from tracekit.inputs.readers import MISFITS, has_lines, mapping_in, with_file_names
-from tracekit.inputs.reading import Reader, read_traces
+from tracekit.inputs.readers import MISFITS, has_lines, is_function, mapping_in, with_file_names
+from tracekit.inputs.reading import Reader, existing, read_traces
 from tracekit.inputs.recognition import late_start
 from tracekit.inputs.settings import Settings
 from tracekit.trace.output import same_file
@@ -183,6 +183,9 @@ def _read_logs(
     logs: Origins = {}
     failed: dict[str, TracekitError] = {}
     for formats, alike in by_format.items():
+        if any(map(is_function, formats)):
+            logs |= _read_with_function(formats, alike, bool(join))
+            continue
         about = {subject for path in alike for subject in config.settings(path).subjects}
         reader = Logs(read, formats, join, files.named, about, in_parallel)
         some, errors = _read_described(reader, alike) if any(map(has_lines, formats)) else reader.read_all(alike)
@@ -205,6 +208,13 @@ def _read_described(reader: Logs, files: Mapping[str, Path]) -> tuple[Origins, d
     for format in filter(has_lines, formats if logs else ()):
         require_matches(mapping_in(format).lines, (account for log in logs for account in log.accounts))
     return logs, errors
+
+
+def _read_with_function(formats: Sequence[str], files: Mapping[str, Path], join: bool) -> Origins:
+    from tracekit.inputs.reader_functions import read_with_function
+
+    by_file = read_with_function(formats, list(map(existing, files.values())), join=join)
+    return {log: (path,) for path, logs in zip(files, by_file, strict=True) for log in logs}
 
 
 def _server_logs(failed: Mapping[str, TracekitError], files: Files, logs: Origins) -> dict[str, str]:
