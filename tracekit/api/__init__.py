@@ -99,7 +99,7 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
     everything: also run optional and expensive checks, like ``--all``.
     never, inevitable: predicates that must be false in every global state, or become true in every ordering.
     monitors: your own rules and specifications, or the files that define them (docs/guides/monitors.md).
-    format: a format's name or a mapping's path, like ``--from``. Default: detected from the content.
+    format: a format's name, a mapping's path or ``"reader.py:events"``, like ``--from``. Default: detected.
     lines: what the lines of a log mean, like ``--line``: ``"{process} leads term {term} => leader"``, a list of such
         strings, or a dictionary from templates to meanings.
     causality: what orders operations for the causal checks: ``"sessions"`` (default), ``"messages"`` or ``"both"``.

@@ -31,6 +31,7 @@ from tracekit.inputs.config import Config
 from tracekit.inputs.containers import is_pipe
 from tracekit.inputs.in_pieces.choice import formats_by_file
 from tracekit.inputs.paths import expand_glob
+from tracekit.inputs.readers import is_function
 from tracekit.inputs.rotation import has_live_file, named_alike
 from tracekit.report.ci.baseline import Baseline
 from tracekit.report.ci.outcome import CheckedRun
@@ -186,6 +187,8 @@ def followed(
     Ctrl-C if the user has named the file.
     """
     resources.validate()
+    for format in filter(is_function, config.settings(*names).from_):
+        raise refuse(f"--from {format}", "a reader function needs the finished file", "remove --follow")
     horizon, terminal = (
         HORIZON if resources.horizon is None else resources.horizon,
         Terminal(shown, _known_to(known, names)),

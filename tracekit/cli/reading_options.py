@@ -25,7 +25,7 @@ from_option = click.option(
     "from_",
     multiple=True,
     metavar="FORMAT|MAPPING.toml",
-    help="Read the files in this format, or with this mapping. Use `infer` to draft a mapping. Repeat the option for "
-    "each kind of file. Default: detected from each file's content.",
+    help="Read the files in this format, or with this mapping. Use `infer` to draft a mapping, or FILE.py:NAME for "
+    "your own reader function. Repeat the option for each kind of file. Default: detected from each file's content.",
     shell_complete=offer(formats, files=True),
 )

@@ -21,6 +21,7 @@ from tracekit.base.usercode import names_file
 from tracekit.base.words import count, listed, parse_duration
 from tracekit.errors import TracekitError, nearest
 from tracekit.inputs.paths import matches, matches_a_file, relative
+from tracekit.inputs.readers import is_function
 from tracekit.inputs.reading import validate_format
 from tracekit.inputs.settings import Settings, overlay, with_lines
 from tracekit.trace.run import Run
@@ -245,6 +246,10 @@ class _Parser:
         return formats
 
     def format(self, name: str) -> str:
+        if is_function(name):
+            advice = f"remove it here, and add --from {quoted(name)} if you trust that file"
+            summary = "a configuration file cannot name a reader function"
+            raise TracekitError("TK342", summary, at=self.at("from"), help=advice)
         name = self.file("from", name) if name.endswith(".toml") else name
         with self.pointing_at("from"):
             validate_format(name)

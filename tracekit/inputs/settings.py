@@ -72,7 +72,7 @@ class Settings:
         model = self.model if isinstance(self.model, str) and names_file(self.model) else None
         code = [name for name in (*self.monitor, model) if isinstance(name, str)]
         formats = [name for name in self.from_ if not lines_of_format(name)]
-        return (*formats, *(split_name(name)[0] for name in code))
+        return tuple(split_name(name)[0] for name in (*formats, *code))
 
     @property
     def subjects(self) -> set[str]:

@@ -16,7 +16,14 @@ from tracekit.inputs.in_pieces.dialect import Dialect
 from tracekit.inputs.in_pieces.jepsen import Lines, Maps
 from tracekit.inputs.in_pieces.native import Csv, JsonLines
 from tracekit.inputs.memory_files import MemoryPath
-from tracekit.inputs.readers import choose_reader, file_names_of, has_lines, is_mapping, mapping_in, with_file_names
+from tracekit.inputs.readers import (
+    choose_reader,
+    file_names_of,
+    has_lines,
+    is_mapping,
+    mapping_in,
+    with_file_names,
+)
 from tracekit.inputs.reading import read_with_best_format, validate_format
 from tracekit.inputs.recognition import NATIVE
 from tracekit.inputs.wrappers import is_wrapped
