@@ -133,7 +133,9 @@ def _unreadable_clocks(result: CheckResult, field: str, trace: Trace) -> Iterato
     """Yields a doubt if a log records a logical clock, but none of its timestamps could be read."""
     skipped = next((entry for entry in trace.set_aside.first if entry.field == field), None)
     if skipped and field in ("lamport", "vclock") and field not in trace and not trace.run.claims:
-        reason = Statement(Why.INPUT_SKIPPED, f"no `{field}` could be read (first: {skipped.place}, {skipped.reason})")
+        reason = Statement(
+            Why.INPUT_SKIPPED, f"no `{field}` could be read (first: {skipped.place_with_value}, {skipped.reason})"
+        )
         yield Doubt(result, reason, ("record the timestamps as integers, or choose other checks with --check",))
 
 

@@ -19,7 +19,7 @@ from tracekit.report.measurements import NOTHING_EXAMINED, extent, faults, measu
 from tracekit.report.waterfall import waterfalls
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.guesses import Guess, guesses_among
-from tracekit.trace.trace import SkipKind, skip_kind
+from tracekit.trace.trace import SetAside, SkipKind, skip_kind
 
 WIDTH = 100
 MAX_LINES = 35
@@ -163,7 +163,8 @@ def _head(result: RunResult, width: int) -> str:
     for reason, number in trace.set_aside_counts.items():
         if trace.accounts and skip_kind(reason) is SkipKind.OTHER_OUTPUT:  # READ has these lines
             continue
-        first = next((f", first at {s['place']}" for s in trace.set_aside_first if s["reason"] == reason), "")
+        entries = (SetAside(s["place"], reason, s["text"]) for s in trace.set_aside_first if s["reason"] == reason)
+        first = next((f", first at {entry.place_with_value}" for entry in entries), "")
         ignored = f"  {count(number, 'line')} {reason}"
         label = "lost" if skip_kind(reason) is SkipKind.LOST else "skipped"
         skipped = f"  {label}: {number:,} × {reason}{first}"
