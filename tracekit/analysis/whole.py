@@ -293,7 +293,7 @@ def describe_unchecked(
     families = {c.family for c in applicable.values()} | {"predicate"}  # predicates need no events of their own
     absent = sorted({name.partition(".")[0] for name in check_names()} - families)
     phrases = [f"{count(unasked, 'other check')} (--all runs them)"] if unasked else []
-    if any(account.is_described for account in execution.trace.accounts):
+    if execution.trace.run.is_described:
         from tracekit.mappings.lines.verbs import describe_other_rules
 
         phrases += describe_other_rules(execution.trace.run.claims or (), applicable)

@@ -20,7 +20,7 @@ from tracekit.errors import TracekitError
 from tracekit.formats.native import recording
 from tracekit.formats.text import read_binary, size_of
 from tracekit.history.canonical import plain
-from tracekit.inputs.described import name_files
+from tracekit.inputs.described_files import name_files
 from tracekit.inputs.memory_files import MemoryPath
 from tracekit.inputs.thread_order import in_vector_order
 from tracekit.mappings.lines.records import VERB, Record, Records, describe_records

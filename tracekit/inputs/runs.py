@@ -197,15 +197,22 @@ def _read_logs(
 
 def _read_described(reader: Logs, files: Mapping[str, Path]) -> tuple[Origins, dict[str, TracekitError]]:
     """Reads files by their lines. Raises TracekitError TK212 or TK213, since a wrong template is wrong for them all."""
-    from tracekit.inputs.described import name_files, require_matches
+    from tracekit.inputs.described import require_matches
+    from tracekit.inputs.described_files import name_files, rename_by_content
+
+    def read_as(names: Mapping[str, str]) -> tuple[Origins, dict[str, TracekitError]]:
+        formats = [with_file_names(format, names) if has_lines(format) else format for format in reader.formats]
+        return replace(reader, formats=formats).read_all(files)
 
     names = name_files(files.values(), join=bool(reader.join))
-    formats = [with_file_names(format, names) if has_lines(format) else format for format in reader.formats]
-    logs, errors = replace(reader, formats=formats).read_all(files)
+    logs, errors = read_as(names)
+    renamed = rename_by_content(names, [files[path] for log, paths in logs.items() if len(log) for path in paths])
+    if renamed != names:
+        logs, errors = read_as(renamed)
     for error in errors.values():
         if error.code == "TK213":
             raise error
-    for format in filter(has_lines, formats if logs else ()):
+    for format in filter(has_lines, reader.formats if logs else ()):
         require_matches(mapping_in(format).lines, (account for log in logs for account in log.accounts))
     return logs, errors
 
@@ -242,9 +249,9 @@ def _may_skip(path: str, error: TracekitError, files: Files, join: bool | None, 
 def _group(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]:
     """The logs of each run."""
     if join is not False and any(UNLINKED in log.run.other for log in logs):
-        from tracekit.inputs.described import group_described
+        from tracekit.inputs.described_files import group_described
 
-        return group_described(logs, partial(_group_by_content, join=join, merge_spans=merge_spans))
+        return group_described(logs, partial(_group_by_content, join=join, merge_spans=merge_spans), join=bool(join))
     return _group_by_content(logs, join, merge_spans)
 
 

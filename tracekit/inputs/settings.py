@@ -103,6 +103,8 @@ class Settings:
         """The trace of a run, with what the user declares about it. complete: all its logs are declared complete."""
         trace = declare_repeats(trace, self.repeats) if self.repeats else trace
         trace = trace.declaring(complete, self.settle)
+        if trace.run.is_described and "channel.fifo" in self.check:  # Lines have no other way to declare it.
+            trace = in_every_reading(replace(self, assume={"channels": {"fifo": True}})._assume, trace)
         return in_every_reading(self._assume, trace) if self.assume else trace
 
     def _assume(self, trace: Trace) -> Trace:

@@ -190,7 +190,13 @@ def _notable_block(result: RunResult, width: int, room: int) -> str:
 
 
 def _undecided_line(result: RunResult, width: int) -> str:
-    """One line for all the checks that are not required and that this recording cannot decide."""
+    """One line for all the checks that are not required and that this recording cannot decide.
+
+    Whoever describes a few lines expects most checks to be undecided, and wants to know which were not.
+    """
+    if any(account.is_described for account in result.trace.accounts):
+        checked = [check.check for check in result.required if check.verdict is not Verdict.NOT_APPLICABLE]
+        return _labelled_block("CHECKED", [", ".join(checked)], width) if len(checked) > 1 else ""
     names = undecided(result)
     families = ", ".join(dict.fromkeys(name.partition(".")[0] for name in names))
     number = count(len(names), "optional check")

@@ -18,6 +18,8 @@ SAMPLED = "sampled"
 EXCERPT = "tracekit.excerpt"
 """A key of `Run.other`. It marks the output of ``tracekit shrink``; see `tracekit.trace.excerpt`."""
 
+DESCRIBED = "tracekit.described"
+"""A key of `Run.other`. It marks a run of which only the lines that the user has described were read."""
 UNLINKED = "tracekit.unlinked"
 """A key of `Run.other`. It marks a log that awaits the others of its run; see `tracekit.mappings.lines.linking`."""
 
@@ -96,6 +98,11 @@ class Run:
         return frozenset(
             name for name, part in self.coverage.items() if not (part.get("start", True) and part.get("end", True))
         )
+
+    @property
+    def is_described(self) -> bool:
+        """Whether the user has chosen which sorts of events to read, so that others are missing on purpose."""
+        return bool(self.other.get(DESCRIBED))
 
     def inferring(self, model: str | None) -> Run:
         """The same run with a model that nobody declared. Without one, it is unchanged."""

@@ -214,9 +214,9 @@ def _only_run(logs: Origins) -> Origins:
     """Raises TracekitError TK114 if `new-run` lines put the logs' events in different runs."""
     if not any(map(is_unlinked, logs)):
         return logs
-    from tracekit.inputs.described import group_described
+    from tracekit.inputs.described_files import group_described
 
-    first, *others = group_described(logs, lambda alike: [alike])
+    first, *others = group_described(logs, lambda alike: [alike], join=True)
     if others:
         names = ", ".join(name for (name,) in logs.values())
         raise not_in_pieces(names, "several runs (new-run)", "name the logs of one run")

@@ -117,6 +117,12 @@ def validity(transactions: Transactions) -> Finding:
     commits = decisions[decisions.value == COMMIT].first("txn", "process")
     voters = transactions.members(commits)
     agreed = did_before(transactions, commits, voters, VOTE, YES_VOTE)
+    rests_on = transactions.past.rests_on
+    if transactions.trace.run.is_described:  # No verb says when a vote arrived.
+        is_unordered = (agreed == MAYBE) & voters.among(votes[votes.value == YES_VOTE], "txn", "process")
+        agreed = np.where(is_unordered, YES, agreed)
+        if is_unordered.any():
+            rests_on += (Statement(Assumed.ORDER, "yes votes arrived before the decisions to commit (assumed)"),)
     refusals = votes[votes.value == NO_VOTE] + _reported_refusals(transactions, commits, _all(commits, voters, agreed))
 
     def describe(decision: int) -> Violation:
@@ -142,7 +148,7 @@ def validity(transactions: Transactions) -> Finding:
     return _each_transaction(
         transactions, commits, np.where(refused, NO, _all(commits, voters, agreed)), describe,
         lambda commit: _why_unclear(transactions, voters[(voters.decision == commit) & (agreed == MAYBE)], VOTE),
-        certain=refused, reasons=transactions.doubts(DECISION, VOTE), rests_on=transactions.past.rests_on,
+        certain=refused, reasons=transactions.doubts(DECISION, VOTE), rests_on=rests_on,
         method="votes of all participants",
     )  # fmt: skip
 

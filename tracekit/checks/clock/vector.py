@@ -247,8 +247,8 @@ class VectorClocks(CountingClocks):
         Such a gap changes no order. All other components must be exact, and the process must go on from there.
         """
         errors = self._judged
-        rows = errors.at[errors.doubtful & (errors.code == OWN_JUMPED)]
-        if not len(rows) or not any(account.is_described for account in self.trace.accounts):
+        rows: Int64 = errors.at[errors.doubtful & (errors.code == OWN_JUMPED)]
+        if not len(rows) or not self.trace.run.is_described:
             return rows[:0]
         rows = rows[isin(rows, self.timed.before[self.timed.present])]
         for component in range(self.trace.components):

@@ -121,7 +121,7 @@ def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
 def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
     """Section 3: on the marker, q records the state of the channel. It is empty if q records its own state on this
     marker, else it is what q has received along the channel since then."""
-    if not s.logs_channels:
+    if not s.logs_each_channel:
         return
     marker = c.marker_received
     state = np.where(s.is_reported(c.channel_recorded), UNRECORDED - 1, c.channel_recorded)  # A collector logs it last.
@@ -138,6 +138,8 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
         "marker_received channel_recorded", state < marker, absent="marker_received",
     )  # fmt: skip
     c = c[(marker < state) & (state < UNRECORDED) & (c.receiver_recorded < UNRECORDED)]
+    if s.trace.run.is_described and not len(s.computation):  # The application's messages were left out on purpose.
+        c = c[c.marker_received < c.receiver_recorded]
     yield from compare_channel_sums(s, c[s.sizes(c.channel_recorded) < 0])
     c = with_listed_messages(s, c)
     yield forbid(

@@ -99,7 +99,7 @@ def total_conserved(s: Snapshots, whole: Channels) -> Finding:
         )
 
     adds_up = isin(held, totals)
-    if not s.logs_channels:
+    if not s.logs_each_channel:
         adds_up |= (held < totals.max(initial=0)) | (not amounts.never_negative)
     why = Statement(Why.EVENTS_MISSING, "another process may have taken part")
     return every(cases, unless(strangers, answer(adds_up)), describe, why)
@@ -126,13 +126,13 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
     totals = s.execution.derive(Amounts).totals
     whole = c[~isin(c.snapshot, s.unfinished(c))]
     complete = len(unique(whole.snapshot))
-    in_flight = int(s.sizes(whole.channel_recorded).clip(0).sum()) if s.logs_channels else 0
+    in_flight = int(s.sizes(whole.channel_recorded).clip(0).sum()) if s.logs_each_channel else 0
     facts = {"unfinished": len(unique(c.snapshot)) - complete, "messages recorded in channels": in_flight}
     facts |= {"conserved total": int(totals[0])} if len(totals) == 1 else {}
     remarks = [count(complete, "complete snapshot")]
-    if s.logs_channels and "snapshot.messages" in s.trace:
+    if s.logs_each_channel and "snapshot.messages" in s.trace:
         remarks.append(f"{count(in_flight, 'message')} in their channels")
-    if s.logs_channels and len(totals) == 1:
+    if s.logs_each_channel and len(totals) == 1:
         remarks.append(f"total {totals[0]:,}")
     cuts = consistent(s, c)
     first_cut = Finding(0, cuts.broken[:1], cuts.describe, lambda: cuts.certain()[:1])
@@ -163,7 +163,7 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
 def _assumptions(s: Snapshots) -> Iterator[Statement]:
     if not len(s.declared[0]):
         yield Statement(Assumed.MEMBERS, "channels: those that carried a message (assumed)")
-    if not s.logs_channels:
+    if not s.logs_each_channel:
         yield CHANNELS_UNCHECKED
 
 
@@ -171,7 +171,7 @@ def _why_undecided(s: Snapshots, c: Channels, whole: Channels) -> Iterator[State
     """Why the snapshots cannot be judged in full."""
     if not len(whole):
         code = Why.EVENTS_MISSING if s.trace.outline is None else Why.NOTHING_EXAMINED  # Another part may have one.
-        lacking = "or of a channel" if s.logs_channels else "or a marker"
+        lacking = "or of a channel" if s.logs_each_channel else "or a marker"
         yield Statement(code, f"no snapshot is complete: each lacks the state of a process {lacking}")
     amounts, states = s.execution.derive(Amounts), c.channel_recorded[c.channel_recorded < UNRECORDED]
     totals, stated = amounts.totals, amounts.recorded[1]
@@ -182,7 +182,7 @@ def _why_undecided(s: Snapshots, c: Channels, whole: Channels) -> Iterator[State
         yield Statement(
             Why.FIELD_MISSING, f"{count(silent, 'recorded channel')} without a list of messages (snapshot.messages)"
         )
-    if len(totals) and s.logs_channels and not stated[_parts(whole)].all():
+    if len(totals) and s.logs_each_channel and not stated[_parts(whole)].all():
         yield SHARES_MISSING
 
 

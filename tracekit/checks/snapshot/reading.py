@@ -110,9 +110,20 @@ class Snapshots(Timeline):
         """Whether any process of the run logs what it recorded in a channel."""
         return bool(self.trace.whole.names & {CHANNEL_STATE, "snapshot.in_channel"})
 
+    @property
+    def logs_each_channel(self) -> bool:
+        """Whether the rules of an algorithm have channel states to look at."""
+        return self.logs_channels and not self.describes_sums
+
+    @cached_property
+    def describes_sums(self) -> bool:
+        """Whether the user describes only the sum of each process's channels, which `snapshot.consistent` checks."""
+        run = self.trace.run
+        return run.is_described and run.is_claimed("snapshot.consistent") and "snapshot.channel_from" not in self.trace
+
     def last_step(self, c: Channels) -> Int64:
         """The event that completes each channel: its recorded state, or else its marker if the run logs no states."""
-        if self.logs_channels:
+        if self.logs_each_channel:
             return c.channel_recorded
         return np.where(c.marker_sent < UNRECORDED, c.marker_received, UNRECORDED)
 
@@ -395,7 +406,8 @@ class Snapshots(Timeline):
 
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:
         """Reports events that name no snapshot or channel, cycles, and receipts without a send."""
-        return (*self.why_vague(self.named(RECORD, MARKER, CHANNEL_STATE)), *self.why_unmatched())
+        events = self.named(RECORD, MARKER) if self.describes_sums else self.named(RECORD, MARKER, CHANNEL_STATE)
+        return (*self.why_vague(events), *self.why_unmatched())
 
     def why_vague(self, events: Bool) -> tuple[Statement, ...]:
         """A reason if one of these events does not name its snapshot or its channel."""

@@ -39,7 +39,7 @@ def formats_by_file(files: Mapping[str, Path], config: Config, *, join: bool = F
     for shared in set(formats.values()):
         if not any(map(has_lines, shared)):
             continue
-        from tracekit.inputs.described import name_files
+        from tracekit.inputs.described_files import name_files
 
         alike = {name: file for name, file in files.items() if formats[name] == shared}
         names = name_files(alike.values(), join=join or bool(config.settings(*alike).join))

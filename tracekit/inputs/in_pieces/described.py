@@ -119,6 +119,7 @@ def _signs_of_order(trace: Trace) -> list[int]:
         return []
     lines = event_lines(trace)
     rank = inverse_permutation(np.argsort(trace.processes))[trace.process]
-    is_unsorted_tie = (np.diff(time.values) == 0) & (np.diff(rank) < 0)
-    firsts = [*np.flatnonzero(is_unsorted_tie)[:1], *np.flatnonzero(np.diff(lines) < 0)[:1]]
+    is_tie = np.diff(time.values) == 0
+    signs = (is_tie & (np.diff(rank) < 0), is_tie & (np.diff(rank) > 0), np.diff(lines) < 0)
+    firsts = [first for sign in signs for first in np.flatnonzero(sign)[:1]]
     return [int(lines[row]) for first in firsts for row in (first, first + 1)]

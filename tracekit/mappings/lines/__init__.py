@@ -4,8 +4,9 @@
     expressions, matching           which template each line matches
     fields, columns, times          the fields of each verb, from the line and its surroundings
     events, calls                   the columns of a trace
-    reader, account                 one trace for each run in a file, and what became of every line
-    linking, names, snapshots       what can only be settled once all logs of a run are joined
+    reader, traces, account         one trace for each run in a file, and what became of every line
+    records                         the same for the dictionaries of a reader function
+    linking                         what needs all logs of a run: names, vectors, snapshots, single_process
 
 None of it knows any English. docs/guides/lines.md describes the language.
 """

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from difflib import SequenceMatcher
 from functools import cached_property
@@ -17,6 +17,7 @@ from tracekit.base.words import shorten
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.leftovers import mask
 from tracekit.formats.text import Clues
+from tracekit.formats.values import Values
 from tracekit.mappings.lines.expressions import fixed_words
 from tracekit.mappings.lines.fields import Batch
 from tracekit.mappings.lines.language import Line
@@ -125,16 +126,22 @@ class Accountant:
         own = [
             {"process": self.log.writers.take(rows[:1]), **batch.fields} for batch in batches if batch.line is some.line
         ]
-        settings = [
-            _as_setting(name, values.distinct[int(values.codes[0])])
-            for fields in own or [dict(some.values)]
-            for name, values in fields.items()
-            if len(values) and values.codes[0] >= 0
-        ]
-        understood = " ".join(dict.fromkeys(settings))
+        understood = _describe_first(own or [dict(some.values)])
         return TemplateUse(
             str(some.line), len(self._new(rows)), self.log.place(rows[0]), self.log.text(rows[0]), understood
         )
+
+
+def _describe_first(clauses: Sequence[Mapping[str, Values]]) -> str:
+    """Lists the fields of the first match. Each further verb adds only those that differ."""
+    phrases = []
+    earlier: list[str] = []
+    for fields in clauses:
+        given = {name: values for name, values in fields.items() if len(values) and values.codes[0] >= 0}
+        settings = [_as_setting(name, values.distinct[int(values.codes[0])]) for name, values in given.items()]
+        phrases.append(" ".join(setting for setting in settings if setting not in earlier))
+        earlier = settings
+    return "; ".join(filter(None, phrases))
 
 
 def _as_setting(name: str, value: pa.Scalar) -> str:

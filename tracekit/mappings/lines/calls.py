@@ -17,7 +17,7 @@ from tracekit.mappings.blanks import WRITES
 from tracekit.mappings.events import Events, operations_as_events
 from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.lines.description import RESPONSES
-from tracekit.mappings.lines.events import ORIGIN, WHOLE, select
+from tracekit.mappings.lines.events import INSTANT, ORIGIN, WHOLE, select
 from tracekit.mappings.lines.log import Log, deduplicate, latest
 
 
@@ -44,7 +44,8 @@ def complete_calls(events: Events, log: Log, steps: Mapping[str, int], guesses: 
     """Returns the events with the columns that a history has. steps: the precision of each column of times."""
     columns = dict(events.columns)
     columns["kind"] = columns.pop("outcome", columns["kind"]).or_else(columns["kind"])
-    events = replace(events, columns=columns)
+    events = _split_instant(replace(events, columns=columns))
+    columns = dict(events.columns)
     is_call = columns["kind"].among(("invoke",))
     is_response = columns["kind"].among(RESPONSES)
     calls = np.full(len(is_call), -1)
@@ -54,6 +55,9 @@ def complete_calls(events: Events, log: Log, steps: Mapping[str, int], guesses: 
     is_timed = is_whole & (_column(events, "start").present | _column(events, "duration").present)
     is_timed &= (calls < 0) | _column(events, WHOLE).present
     _require_values(events, log, calls)
+    has_both = _column(events, "value").present & _column(events, "answer").present
+    advice = "mark {took} or {start}; if calls never overlap, add took=0 after the verb"
+    _refuse(events, log, has_both & ~is_timed, "a call with a `value` and a `result` needs its duration", advice)
     events = _with_arguments(events)
     if not is_timed.any():
         return _without_parts(events)
@@ -68,6 +72,22 @@ def complete_calls(events: Events, log: Log, steps: Mapping[str, int], guesses: 
 
 def _column(events: Events, name: str) -> Values:
     return events.columns.get(name, Values.absent(len(events.rows)))
+
+
+def _split_instant(events: Events) -> Events:
+    """Puts an invocation directly before each call that takes no time."""
+    is_instant = _column(events, WHOLE).among((INSTANT,))
+    if not is_instant.any():
+        return events
+    origins = np.repeat(np.arange(len(is_instant)), 1 + is_instant)
+    is_call = np.append(np.diff(origins) == 0, False)
+    is_response = is_instant[origins] & ~is_call
+    columns = {name: values.take(origins) for name, values in events.columns.items()}
+    columns["kind"] = Values.constant("invoke", len(origins)).only(is_call).or_else(columns["kind"])
+    is_of_other_half = np.where(columns["f"].among(READS), is_call, is_response)
+    lacking = {"value": is_of_other_half, "old": is_response, "answer": is_call, WHOLE: is_response}
+    columns |= {name: columns[name].only(~rows) for name, rows in lacking.items() if name in columns}
+    return replace(events, rows=events.rows[origins], columns=columns)
 
 
 def _note_calls(events: Events, log: Log, calls: Int64) -> None:

@@ -70,7 +70,7 @@ class Description:
     def column_of(self, line: Line, clause: Clause, field: str) -> str | None:
         """Returns the column that a field goes to, or None if the verb has no such field."""
         if time := TIME_FIELD.fullmatch(field):
-            is_call = "f" in clause.verb.constants or clause.name in RESPONSES
+            is_call = ("f" in clause.verb.constants and not clause.is_instant) or clause.name in RESPONSES
             return TIME_COLUMNS[time["role"]] if is_call or time["role"] == "time" else None
         if field in OF_EVERY_VERB or "." in field or (field in ONLY_IF_SET and field in clause.settings):
             return field
@@ -100,7 +100,8 @@ class Description:
             for check, needs in all_evidence().items()
             if _is_met(needs[0], seen) and all(_is_met(need, described) for need in needs)
         ]
-        if "snapshot.chandy-lamport" in checks and "record vclock" not in described:
+        has_sums = "in-flight" in described and "in-flight peer" not in described
+        if "snapshot.chandy-lamport" in checks and "record vclock" not in described and not has_sums:
             checks.remove("snapshot.consistent")  # The rules for markers include it.
         names = (name for line, clause in self.events for name in (clause.name, *self.fields_of(line, clause)))
         has_full_names = any("." in name for name in names)

@@ -35,6 +35,7 @@ ORIGIN = "@origin"
 """The column that says where each event's template was written, for errors."""
 WHOLE = "@whole"
 """The column that marks the lines with a whole call."""
+INSTANT = "instant"
 DATA = ("value", "old", "answer")
 NARROW = (
     "correct the template, or put a template for such lines before it, with the verb `ignore` if they do not matter"
@@ -73,7 +74,7 @@ class Translator:
         size = len(batch.rows)
         constants = {"kind": "internal", ORIGIN: batch.line.at, **batch.clause.verb.constants}
         if "f" in constants:
-            constants[WHOLE] = 1
+            constants[WHOLE] = INSTANT if batch.clause.is_instant else "whole"
         columns = {name: Values.constant(value, size) for name, value in constants.items()}
         for field, values in batch.fields.items():
             columns |= self._read_field(batch, field, values)
@@ -176,6 +177,8 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
         values = values.map(channel_contents)
     elif wanted is Type.INT:
         values = _without_brackets(values)
+        if matching(values.distinct, r"^0\d").any():
+            values = with_strings(values, pc.replace_substring_regex(values.distinct, r"^0+(\d+)$", r"\1"))
     reader = ColumnReader(Table(np.arange(len(values)), pa.nulls(len(values)), {}), Rejects(""))
     expected = "a whole number" if wanted is Type.INT else f"of type {wanted}"
     return reader.convert_type(Source(column, 0, ""), values), expected

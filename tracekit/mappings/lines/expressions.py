@@ -75,7 +75,7 @@ def compile_line(line: Line, description: Description) -> Expressions:
         found=Expression(f"^{_start(parts, forms)}{body}", ()),
         untyped=_with_groups(parts, untyped),
         glued=Expression(_after_no_letter(parts) + body, ()),
-        near=Expression(f"(?i){_after_no_letter(parts)}{_fixed_text(parts)}", ()),
+        near=Expression(f"(?i:{_after_no_letter(parts)}{_fixed_text(parts)})", ()),
         takes_rest=takes_rest,
     )
 

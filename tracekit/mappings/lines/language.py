@@ -44,6 +44,11 @@ class Clause:
         return bool(self.name) and self.name not in DIRECTIVES
 
     @property
+    def is_instant(self) -> bool:
+        """Whether it is a whole call with ``took=0``, so that its place in the log orders it."""
+        return "f" in self.verb.constants and bool(re.fullmatch(r"0[a-z]*", self.settings.get("took", "")))
+
+    @property
     def references(self) -> list[str]:
         """The names in braces in its settings."""
         return [name for value in self.settings.values() for name in REFERENCE.findall(value)]

@@ -8,16 +8,17 @@ from dataclasses import replace
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.statements import Assumed, Statement
+from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.base.words import clean, listed, shorten
 from tracekit.errors import TracekitError
 from tracekit.formats.values import Values
 from tracekit.mappings.channels import LISTED, MARKER, message_ids
 from tracekit.mappings.lines.names import NAMES, number_of, resolve_names
+from tracekit.mappings.lines.single_process import doubt_single_process
 from tracekit.mappings.lines.snapshots import RECORD, complete_snapshots
 from tracekit.mappings.lines.vectors import with_processes, with_vectors
 from tracekit.trace.columns import Column, from_arrow
-from tracekit.trace.guesses import PASS, Alternative, Guess, in_every_reading
+from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.join import as_log, first_seqs, has_line_order, without_line_order
 from tracekit.trace.run import UNLINKED
 from tracekit.trace.schema import KINDS, Kind
@@ -37,7 +38,7 @@ def _link(trace: Trace) -> Trace:
     # Joining has taken each unresolved name for a process without a log.
     coverage = {name: ends for name, ends in trace.run.coverage.items() if name in active}
     other = {key: value for key, value in trace.run.other.items() if key != UNLINKED}
-    inferred = tuple(phrase for phrase in trace.inferred if getattr(phrase, "facts", {}).get("about") != "coverage")
+    inferred = tuple(phrase for phrase in trace.inferred if facts_of(phrase).get("about") != "coverage")
     trace = replace(trace, run=replace(trace.run, other=other, coverage=coverage), inferred=inferred)
     known = {*trace.processes, *facts["processes"]}
     trace = _resolve_names(trace, known)
@@ -47,9 +48,8 @@ def _link(trace: Trace) -> Trace:
     trace = _identify_messages(trace)
     if any(name.startswith("snapshot.") for name in trace.names):
         trace = complete_snapshots(trace, facts["in_flight"])
-    if facts["compares"]:
-        trace = _doubt_single_process(trace, known)
-    return as_log(_settle_line_order(trace))
+    trace = as_log(_settle_line_order(trace, has_sections=facts["sections"]))
+    return doubt_single_process(trace, facts["compares"], known - active.keys())
 
 
 def _strings(trace: Trace, name: str) -> Values:
@@ -116,22 +116,17 @@ def _identify_messages(trace: Trace) -> Trace:
     return replace(trace, columns=columns, inferred=(*trace.inferred, note))
 
 
-def _doubt_single_process(trace: Trace, processes: Collection[str]) -> Trace:
-    """One process always agrees with itself, so a forgotten ``{process}`` would make any log pass."""
-    if len(processes) != 1 or any(name in trace for name in ("lock.holder", "snapshot.process")):
-        return trace
-    advice = "mark {process} in the templates, or add the logs of the other processes"
-    other = Alternative("there are several", "no template names a process", advice, reverses=(PASS,))
-    guess = Guess(Assumed.READER, "the run has one process", "the file", "add process=NAME after each verb", [other])
-    return replace(trace, inferred=(*trace.inferred, guess))
+def _settle_line_order(trace: Trace, *, has_sections: bool) -> Trace:
+    """The order of lines counts only if all events are in one file, and that is not one log after another.
 
-
-def _settle_line_order(trace: Trace) -> Trace:
-    """The order of lines counts only if all events are in one file."""
+    Nor does it count for broadcasts, which a sender often logs only after others have delivered them.
+    """
     index = trace.get("index")
     if index is None or not has_line_order(trace):
         return trace
-    if not index.present.all():
+    is_concatenated = has_sections and 0 < np.count_nonzero(np.diff(trace.process)) < len(first_seqs(trace))
+    has_broadcasts = "broadcast.broadcast" in trace.names and not ("f" in trace or "lock.grant" in trace.names)
+    if not index.present.all() or is_concatenated or has_broadcasts:
         return without_line_order(trace)
     if (np.diff(index.values) > 0).all():  # The sample of a large run keeps the numbers of its rows.
         return trace

@@ -118,9 +118,12 @@ class Matcher:
         own = [expressions.glued.text] if line.has_events else []
         if line.template.endswith("...}") and line.placeholders:
             behind = groups[-2]
+        # A value that has merged with the next line leaves only the fixed text of the first match.
+        remains = [expressions.near.text] if own and len(fixed_words(line)) > 1 else []
+        is_second = _any_in([*others, *remains], before)
         if expressions.takes_rest:
-            return _any_in(own if fixed_words(line) else [], behind) | _any_in(others, before)
-        return _any_in([*own, *others], behind) | _any_in(others, before)
+            return is_second | _any_in(own if fixed_words(line) else [], behind)
+        return is_second | _any_in([*own, *others], behind)
 
 
 def _any_in(expressions: Sequence[str], texts: pa.Array) -> Bool:

@@ -16,6 +16,11 @@ def number_of(name: str) -> int | None:
     return int(numbers[-1]) if numbers else None
 
 
+def pattern_of(name: str) -> str:
+    """Returns what the names of a series share, such as ``node1`` and ``node2``, or ``node_a`` and ``node_b``."""
+    return re.sub(r"\d+|(?<![A-Za-z])[A-Za-z]$|(?<=[a-z])[A-Z]$", "#", name)
+
+
 def in_natural_order(names: Collection[str]) -> list[str]:
     """Sorts names, with their numbers in numeric order."""
     return sorted(names, key=lambda name: re.sub(r"\d+", lambda digits: digits[0].zfill(20), name))

@@ -31,8 +31,8 @@ SPELLINGS = tuple(
 """The known spellings, each with or without a fraction of a second."""
 TIMESTAMP = "|".join(look for look in SPELLINGS if _CLOCK in look)
 PREFIX = (
-    r"^[ \t\[(<]*(?:(?:[^\[\]]{1,30}\]|[A-Z]{1,8}\d{0,4}|[A-Z][a-z]{2}\b|\d[\d/.-]{4,8}\d|[\w.-]{1,30} *[|:])"
-    r"[ \t\[(<,:|_-]+){0,3}?"
+    r"^[ \t\[(<]*(?:(?:[^\[\]]{1,30}\]|[A-Z]{1,8}\d{0,4}|[A-Z][a-z]{2}\b|\d[\d/.-]{4,8}\d)[ \t\[(<,:|_-]+"
+    r"|[A-Za-z][\w.-]{0,30} *[|:][ \t\[(<]*){0,3}?"
 )
 """Matches what may precede a line's timestamp: a level, a day, or the name of a logger."""
 _WITH_UNIT = r"^(?:[\d.]+ ?(?:ns|us|µs|μs|ms|s|m|h))+$"

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import numpy as np
 
 from tracekit.base.arrays import inverse_permutation
+from tracekit.base.statements import Assumed
 from tracekit.formats.tables.table import Table
 from tracekit.formats.text import Rejects
 from tracekit.mappings.building import build_trace
@@ -18,18 +20,22 @@ from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.lines.calls import complete_calls, take_process_from_call
 from tracekit.mappings.lines.description import Description
 from tracekit.mappings.lines.events import ORIGIN, WHOLE, Translator
+from tracekit.mappings.lines.language import Clause, Line
 from tracekit.mappings.lines.log import Log, deduplicate
 from tracekit.mappings.lines.names import resolve_names
+from tracekit.mappings.lines.single_process import FILE, PLACEHOLDER
 from tracekit.mappings.lines.snapshots import BY_CHANNEL, BY_PROCESS
 from tracekit.mappings.lines.times import Times
 from tracekit.mappings.lines.vectors import AS_WRITTEN, with_processes
 from tracekit.mappings.mapping import Source
 from tracekit.mappings.timing import Timeline
 from tracekit.trace.columns import Column, from_arrow
+from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.join import index_from_line_order, without_line_order
-from tracekit.trace.run import UNLINKED, Run
+from tracekit.trace.run import DESCRIBED, UNLINKED, Run
 from tracekit.trace.trace import Trace
 
+MANY_TIES = 10
 RECENT_NS = 10**18
 """A larger number counts from 1970. A smaller one may be an uptime, which can start again."""
 
@@ -60,7 +66,9 @@ def build_run(path: Path, events: Events, translator: Translator, guesses: Guess
     if description.names_files:  # A process may have no line that matches.
         idle = log.writers.labels if len(log.writers.labels) > 1 or not len(trace) else ()
         trace = with_processes(trace, list(dict.fromkeys([*trace.processes, *idle])))
-    return _order_ties(trace) if len(trace) else without_line_order(trace)
+    if not len(trace):
+        return without_line_order(trace)
+    return trace if guesses.mapping.drafted else _order_ties(trace, guesses)
 
 
 def _declare(events: Events, description: Description, guesses: Guesses, number: int) -> Run:
@@ -83,12 +91,22 @@ def _declare(events: Events, description: Description, guesses: Guesses, number:
         "run": number,
         "processes": list(mapping.processes),
         "in_flight": min(in_flight, default=""),
-        "compares": any(clause.verb.compares and "process" not in own for clause, own in fields),
+        "compares": sorted(
+            {_origin_of_process(description, *event) for event in description.events if event[1].verb.compares}
+        ),
+        "sections": "process" in description.of_headers,
     }
     run = mapping.run
     claims = description.claims(seen) if run.claims is None else run.claims
     repeats = run.repeats or (None if mapping.drafted else "keep")
-    return replace(run, claims=claims, repeats=repeats, other={**run.other, UNLINKED: facts})
+    marks = {UNLINKED: facts} if mapping.drafted else {UNLINKED: facts, DESCRIBED: True}
+    return replace(run, claims=claims, repeats=repeats, other={**run.other, **marks})
+
+
+def _origin_of_process(description: Description, line: Line, clause: Clause) -> str:
+    if "process" not in description.fields_of(line, clause):
+        return FILE
+    return PLACEHOLDER if "process" in line.placeholders else "setting"
 
 
 def _time_sources(times: Mapping[str, Sequence[Times]]) -> tuple[Source, ...]:
@@ -120,7 +138,7 @@ def _on_one_axis(events: Events, translator: Translator, guesses: Guesses) -> Ev
     return replace(events, columns=columns)
 
 
-def _order_ties(trace: Trace) -> Trace:
+def _order_ties(trace: Trace, guesses: Guesses) -> Trace:
     """If the lines are in the order of their times, they also order the events that have equal times.
 
     That is not so in a file that was merged by sorting. There, equal times always have the processes in one order.
@@ -133,7 +151,19 @@ def _order_ties(trace: Trace) -> Trace:
     if (steps < 0).any() or (np.diff(line.values) < 0).any():
         return trace
     rank = inverse_permutation(np.argsort(trace.processes))[trace.process[time.present]]
-    if time.present.all() and not (np.diff(rank)[steps == 0] < 0).any():
+    turns = np.diff(rank)[(steps == 0) & (np.diff(rank) != 0)]
+    if time.present.all() and not len(turns):
         return trace
-    columns = {**trace.columns, "index": Column(np.arange(len(trace)))}
-    return replace(trace, columns=columns, inferred=(*trace.inferred, index_from_line_order("some have equal times")))
+    inferred = (*trace.inferred, index_from_line_order("some have equal times"))
+    if len(turns) >= MANY_TIES and (turns > 0).all():
+        evidence = "equal times always have the processes in the same order"
+        other = Alternative(
+            "it was merged by sorting",
+            evidence,
+            "give the original files",
+            partial(replace, trace),
+            reverses=(VIOLATION,),
+        )
+        declare = f"in {guesses.mapping.title}, write one_recorder = true"
+        inferred += (Guess(Assumed.READER, "one program wrote the file", "assumed", declare, [other]),)
+    return replace(trace, columns={**trace.columns, "index": Column(np.arange(len(trace)))}, inferred=inferred)
