@@ -20,7 +20,6 @@ def write(logs):
 def command(*arguments):
     result = CliRunner().invoke(click.command()(lambda: main(list(arguments))), [])
     assert result.exception is None or isinstance(result.exception, SystemExit), result.exc_info
-    print(result.output)
     return result.exit_code, " ".join(result.output.split())
 
 
