@@ -11,6 +11,7 @@ from tests.analysis.follow.compare import Script, at_random_paces, follow
 from tests.analysis.parts.forcing import analyze, force_parts, verdicts
 from tests.inputs.in_pieces import doubts, events, every_line, feed, random_cuts
 from tracekit.analysis.follow import rereading
+from tracekit.analysis.parts.large_input import LargeInput
 from tracekit.analysis.parts.linking import as_one_log
 from tracekit.analysis.parts.rows import stack
 from tracekit.base import shell
@@ -192,7 +193,7 @@ def test_a_run_in_parts_gets_the_same_verdicts(system, has_bug, monkeypatch, cap
     arguments = shell.inputs(write(system, has_bug, seed), [format_of_lines(LINES[system])])
     whole_code, (whole,), _ = analyze(capsys, *arguments)
     force_parts(monkeypatch, 80, 1500)
-    code, (merged,), _ = analyze(capsys, *arguments)
+    code, (merged,), _ = analyze(capsys, *arguments, "--horizon", 100)
     assert verdicts(merged) == verdicts(whole)
     assert code == whole_code == has_bug
 
@@ -207,6 +208,19 @@ def test_a_followed_run_gets_the_same_verdict(system, has_bug, seed=0, horizon=5
     assert bool(screen.violations) == has_bug
     if has_bug and system in IN_PIECES:
         assert screen.early
+
+
+def test_a_template_need_not_match_in_every_run(monkeypatch, capsys):
+    Path("a.log").write_text("n1 leads term 1\n")
+    Path("b.log").write_text("n1 leads term 1\nn1 votes for n1 in 2\n")
+    Path("c.log").write_text("idle\n")
+    lines = format_of_lines(f"{{process}} {line}" for line in (LEADER, VOTE))
+    arguments = [*shell.inputs(["a.log", "b.log", "c.log"], [lines]), "--separate"]
+    _, whole, _ = analyze(capsys, *arguments)
+    force_parts(monkeypatch, 10)
+    monkeypatch.setattr(LargeInput, "_is_small", lambda self, sample: True)
+    _, runs, _ = analyze(capsys, *arguments)
+    assert len(runs) == 3 and list(map(verdicts, runs)) == list(map(verdicts, whole))
 
 
 def test_a_template_may_match_late_but_must_match_by_the_end():

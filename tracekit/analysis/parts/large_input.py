@@ -21,7 +21,8 @@ from tracekit.analysis.parts.analysis import analyze_in_parts
 from tracekit.analysis.parts.engines import Engine, Local, Progress, Workplace
 from tracekit.analysis.parts.estimate import TEXT_FACTOR, analysis_bytes, file_bytes
 from tracekit.analysis.parts.large_run import LOG, LargeRun, has_moved_times
-from tracekit.analysis.parts.rows import with_columns
+from tracekit.analysis.parts.linking import is_unlinked
+from tracekit.analysis.parts.rows import with_columns, without_columns
 from tracekit.analysis.parts.sample import WEIGHT
 from tracekit.analysis.parts.schedule import Sizes
 from tracekit.analysis.parts.scratch import scratch_folder
@@ -160,6 +161,8 @@ class LargeInput:
         if key not in self._outcomes or isinstance(file, JoinedPath):
             self._survey([(file, formats)])
         log = self._outcomes[key]
+        if isinstance(log, Log) and not log.events and is_unlinked(log.sample):
+            return [without_columns(log.sample, [WEIGHT])]
         if isinstance(log, Log):
             self.logs.append(log)
             sample = with_missing_parts(log.sample, file.live if isinstance(file, JoinedPath) else file)
@@ -192,12 +195,17 @@ class LargeInput:
         names = self._origins[sample]
         return Files({name: self._files.paths[name] for name in names}, self._files.named.intersection(names))
 
+    def _can_read_alone(self, sample: Trace) -> bool:
+        """Templates name the processes, and must match, among the files of all runs."""
+        is_described = any(account.templates for account in sample.accounts)
+        return self._is_small(sample) and (len(self._origins) == 1 or not is_described)
+
     def read_if_small(self, sample: Trace) -> Trace | None:
         """The run itself, if it fits after all and there are no workers to share it."""
         numbers = sample.get(LOG)
         assert numbers is not None, "it is a sample"
         is_mixed = not numbers.present.all()
-        if self._is_small(sample) and (is_mixed or not self.place.engine.workers):
+        if self._can_read_alone(sample) and (is_mixed or not self.place.engine.workers):
             with suppress(MemoryError):
                 return _read_whole(self._own_files(sample), self._config, sample.inferred)
         if is_mixed:
@@ -234,7 +242,7 @@ class LargeInput:
                 (_files_everywhere(self._own_files(sample)), _portable(config.settings(*paths)), sample.inferred),
             )
             for sample, paths in runs.items()
-            if self.stands_for_run(sample) and self._is_small(sample)
+            if self.stands_for_run(sample) and self._can_read_alone(sample)
             if all(config.settings(path) == config.settings(*paths) for path in paths)
         }
         outcomes = self.place.tasks("checking the runs", _attempt, list(tasks.values()))
