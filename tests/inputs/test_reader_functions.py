@@ -93,6 +93,7 @@ def test_one_dictionary_may_be_yielded_again():
         ("yield {'verb': 'leeder'}", "did you mean leader"),
         ("yield {'verb': 'leader'}", "needs the field `term`"),
         ("yield {'verb': 'leader', 'term': 'x'}", "out.json record:1"),
+        ("yield {'verb': 'crash', 'process': None}", "needs the field `process`"),
         ("pass\nevents = 3", "no function events"),
     ],
 )

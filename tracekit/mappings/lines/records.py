@@ -32,8 +32,8 @@ from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
 VERB = "verb"
-MAY_BE_NIL = (*DATA, "result", "command")
-"""The fields in which None is a value. In any other, it means that the field is not given."""
+KEEP_NONE = (*DATA, "result", "command", "process")
+"""The fields in which None is a value, or an error. In any other, it means that the field is not given."""
 Record = Mapping[str, Any]
 
 
@@ -96,7 +96,7 @@ def describe_records(files: Sequence[Records]) -> MappingFile:
 
 
 def _fields_of(record: Record) -> tuple[str, ...]:
-    given = (name for name, value in record.items() if value is not None or name in MAY_BE_NIL)
+    given = (name for name, value in record.items() if value is not None or name in KEEP_NONE)
     return tuple(name for name in given if name != VERB)
 
 
