@@ -71,6 +71,14 @@ def test_a_pass_shows_how_lines_were_understood_and_which_are_similar():
     assert "listening" not in output
 
 
+def test_much_chatter_hides_no_line():
+    chatter = " / ".join(["heartbeat"] * 70_000)
+    code, output = analyze(f"n1 leads term 1 / {chatter} / n2 LEADS term 1 / n3 led term 1", LEADER)
+    assert code == UNKNOWN
+    assert "may matter: run.log:70002" in output
+    assert "not matched: run.log:70003" in output
+
+
 def test_the_json_result_lists_the_templates():
     output = analyze("n1 leads term 1", LEADER, options="--format json")[1]
     assert f'"line": {json.dumps(LEADER)}, "count": 1, "place": "run.log:1"' in output

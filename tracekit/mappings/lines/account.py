@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.words import shorten
 from tracekit.formats.accounting import Ledger
+from tracekit.formats.expressions import Expression
 from tracekit.formats.leftovers import mask
 from tracekit.formats.text import Clues
 from tracekit.formats.values import Values
@@ -30,15 +31,23 @@ from tracekit.trace.columns import numbers_of
 from tracekit.trace.trace import Trace
 
 MAX_SHAPES = 20
+MANY_ROWS = 20_000
 STEM = 4
 """Words are alike if they begin with the same this many letters, as "voted" and "votes" do."""
 
 
 class Shapes:
-    """Some rows of a log, grouped by what remains of them without their numbers."""
+    """Some rows of a log, grouped by what remains of them without their numbers.
 
-    def __init__(self, log: Log, rows: Int64) -> None:
+    Grouping is slow, so of many rows it takes only those that share a long word with one of the templates.
+    """
+
+    def __init__(self, log: Log, rows: Int64, lines: Sequence[Line]) -> None:
         self.log = log
+        stems = sorted({word[:STEM] for line in lines for word in fixed_words(line) if len(word) >= STEM})
+        if len(rows) > MANY_ROWS and stems:
+            related = rows[Expression(f"(?i){'|'.join(stems)}", ()).found_in(log.texts)[rows]]
+            rows = related if len(related) else rows[:1]
         shapes = mask(log.texts_at(rows))
         self.texts = pc.utf8_lower(shapes.distinct)
         self.counts = np.bincount(shapes.codes, minlength=len(self.texts))
@@ -103,7 +112,7 @@ class Accountant:
             account = trace.accounts[-1]
             others = self._new(self.others)
             lines = [some.line for some in self.matches if not some.line.has(IGNORE)]
-            alike = Shapes(self.log, others).most_like(lines) if len(others) else []
+            alike = Shapes(self.log, others, lines).most_like(lines) if len(others) else []
             account = replace(account, ignored=account.ignored - len(others), shapes=(*account.shapes, *alike))
         uses = tuple(self._use(some, batches) for some in self.matches)
         return replace(trace, accounts=(replace(account, templates=uses),))
@@ -116,7 +125,7 @@ class Accountant:
 
     @cached_property
     def _all_shapes(self) -> Shapes:
-        return Shapes(self.log, np.arange(len(self.log)))
+        return Shapes(self.log, np.arange(len(self.log)), [some.line for some in self.matches if not len(some.rows)])
 
     def _use(self, some: Matches, batches: Sequence[Batch]) -> TemplateUse:
         rows = np.append(some.rows, some.glued)

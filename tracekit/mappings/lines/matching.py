@@ -11,7 +11,8 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
-from tracekit.formats.captures import bytes_of
+from tracekit.formats.accounting import sample
+from tracekit.formats.captures import SLICE, bytes_of
 from tracekit.formats.expressions import Expression
 from tracekit.formats.tables.cells import build_columns
 from tracekit.formats.values import Values
@@ -60,6 +61,7 @@ class Matcher:
         self.log = log
         self.compiled = [(line, compile_line(line, description)) for line in description.templates]
         self.is_free = np.ones(len(log), np.bool_)
+        self._may_match = _find_candidates(log, description.templates)
 
     def match_all(self) -> list[Matches]:
         """Returns the matches of each template."""
@@ -96,7 +98,7 @@ class Matcher:
 
     def _search(self, line: Line, expression: Expression) -> tuple[Int64, pa.Array]:
         """Returns the free rows at which an expression is found, and their texts with as many lines as it spans."""
-        rows = np.flatnonzero(self.is_free[: max(len(self.log) - line.height + 1, 0)])
+        rows = np.flatnonzero((self.is_free & self._may_match)[: max(len(self.log) - line.height + 1, 0)])
         if line.height == 1 and 2 * len(rows) > len(self.log):  # Searching all lines is cheaper than copying most.
             rows = np.flatnonzero(expression.found_in(self.log.texts) & self.is_free)
             return rows, self.log.texts_at(rows)
@@ -124,6 +126,16 @@ class Matcher:
         if expressions.takes_rest:
             return is_second | _any_in(own if fixed_words(line) else [], behind)
         return is_second | _any_in([*own, *others], behind)
+
+
+def _find_candidates(log: Log, lines: Sequence[Line]) -> Bool:
+    """Returns the rows with the longest word of some template. If most lines are chatter, that saves many passes."""
+    words = [max(filter(str.isascii, fixed_words(line)), key=len, default="") for line in lines]
+    if len(log) > SLICE and all(words) and all(line.height == 1 for line in lines):
+        expression = Expression(f"(?i){'|'.join(words)}", ())
+        if expression.found_in(log.texts_at(sample(np.arange(len(log))))).mean() < 0.5:
+            return expression.found_in(log.texts)
+    return np.ones(len(log), np.bool_)
 
 
 def _any_in(expressions: Sequence[str], texts: pa.Array) -> Bool:
