@@ -114,6 +114,7 @@ LINES = (
     Line("text: EDN", "register-1000.edn", LINEAR, PARQUET),
     Line("mapped: key=value", "register-1000.pairs", f"{LINEAR} --from register-1000.pairs.toml", PARQUET),
     Line("mapped: prose", "register-1000.sentences", f"{LINEAR} --from register-1000.sentences.toml", PARQUET),
+    Line("mapped: [lines]", "register-1000.sentences", f"{LINEAR} --from register-1000.lines.toml", PARQUET),
     Line("mapped: JSON Lines", "register-1000.nested", f"{LINEAR} --from register-1000.nested.toml", PARQUET),
     Line("clocks and channels, 10M events", "clocks.parquet", "", "columns"),
     Line("100,000 processes", "crowd.parquet", "", "columns"),

@@ -45,6 +45,12 @@ pattern = '{_PATTERN}(?<message>.*)$'
 "the {{op}} of key {{key}} with value {{value}} succeeded ..." = "ok"
 {_EVENT}kind = "meaning"
 """
+LINES = """[lines]
+"connected to {server}" = "ignore"
+"[{process}] ... sending {f} of key {key} with value {value} to" = "call"
+"[{process}] ... the {f} of key {key} with value {value} failed" = "fail?"
+"[{process}] ... the {f} of key {key} with value {value} succeeded" = "ok"
+"""
 
 
 @dataclass(frozen=True)
@@ -117,11 +123,12 @@ class Calls:
         self._write_log(path, joined("phase=", c["kind"], fields), PAIRS)
 
     def sentences(self, path: Path) -> None:
-        """Writes a service's log in prose, and a mapping with templates."""
+        """Writes a service's log in prose, a mapping with templates, and one with [lines]."""
         c = {name: text(column, "null") for name, column in self.columns().items()}
         call = joined(c["f"], " of key ", c["key"], " with value ", c["value"])
         started, finished = joined("sending ", call, " to the leader"), joined("the ", call, " succeeded (1 attempt)")
         self._write_log(path, pc.if_else(pc.equal(c["kind"], "invoke"), started, finished), SENTENCES)
+        path.with_suffix(".lines.toml").write_text(LINES)
 
     def nested(self, path: Path) -> None:
         """Writes a service's structured log, and its mapping."""
