@@ -36,6 +36,7 @@ from tracekit.mappings.statements import BOUNDS
 from tracekit.mappings.templates import MEANING
 from tracekit.mappings.timing import written_times
 
+ACKS = listed("@acks")
 KNOWN_CALLS = {
     *CALLS.values(),
     *TIMELESS,
@@ -56,7 +57,9 @@ def calls(log: LogColumns) -> Tables | None:
     is_clocked = not timed and (log.named("vclock") or log.named("lamport")) and log.of_words(KINDS, ("receive",))
     if is_clocked or any(has_word(word, "entries") for word in log.words(f)):
         return None  # these are messages, as Raft's AppendEntries is
-    drafter = _Calls(log, f, {word: meaning(word, CALLS) or word for word in log.words(log.take(f))})
+    drafter = _Calls(
+        log, f, {word: _acknowledged_call(word) or meaning(word, CALLS) or word for word in log.words(log.take(f))}
+    )
     if drafter.words("add"):  # only a set has "remove"; deleting a register writes nil
         drafter.names |= dict.fromkeys(drafter.words("delete"), "remove")
     if replies := [word for word in drafter.names if log.templates and word.startswith(REPLY)]:
@@ -372,6 +375,8 @@ class _Calls:
         log, mixed, tries = self.log, self.is_mixed(path), self.words("cas", "acquire")
         texts = [text for text in log.table.column(path).labels if not (mixed and text.isdecimal())]
         known, sources = {text: meant for text in texts if (meant := outcome_of(text))}, list[Source]()
+        if not log.templates and "ok" not in known.values():
+            known |= {text: "ok" for text in texts if text.lower() in ACKS}
         if tries and (refused := [text for text in known if text.lower() in listed("@lost_race")]):
             sources.append({"constant": "fail", "when": {self.f: tries, path: refused}})
         absent = list(filter(MISSING.fullmatch, known))
@@ -393,11 +398,27 @@ class _Calls:
         if phase == self.f != MEANING and not any(_phase(word) == "invoke" for word in self.names):
             return [{"constant": "invoke", "when": {phase: "*"}}, *sources, {"constant": "ok"}]
         if path := phase or (MEANING if self.f == MEANING and not self.member else None):
-            sources.append(log.source(path, values={word: _phase(word) for word in log.words(path)}))
+            sources.append(log.source(path, values=self.kinds(path)))
             begins = [word for word in log.words(path) if _phase(word) == "invoke"]
             if status and log.labels(status, log.table.column(path).among(begins)):
                 sources.insert(0, {"constant": "invoke", "when": {path: begins}})
         return sources
+
+    def kinds(self, path: str) -> dict[str, str]:
+        """Returns the kind of event for each label in a column.
+
+        An ack is the response only if its call has no other. Between ``write-start`` and ``write-done``, it may be
+        one replica's. Among the names of calls, a bare ``ack`` is a queue's call.
+        """
+        column = self.log.table.column(path)
+        kinds = {label: _phase(label) for label in self.log.words(path)}
+        responses = column.among([label for label, kind in kinds.items() if kind == "ok"])
+        answered = {self.names.get(word, word) for word in self.log.labels(self.f, responses)}
+        for label in kinds:
+            is_ack = _acknowledged_call(label) or (path != self.f and label.lower() in ACKS)
+            if is_ack and not (answered and (column.among([label]) & self.rows(*answered)).any()):
+                kinds[label] = "ok"
+        return kinds
 
     def values(self, key: str | None) -> tuple[str | None, list[Source], list[Source]]:
         """Returns the key, and the sources for arguments and for results."""
@@ -446,6 +467,16 @@ class _Calls:
         log = self.log
         unless = {name: some for name, some in words.items() if log.labels(path, log.table.column(name).among(some))}
         return log.source(path, unless=unless or None)
+
+
+def _acknowledged_call(label: str) -> str | None:
+    """Returns the call in a label such as ``write-ack`` or ``AckPut``."""
+    match split_words(label):
+        case [call, ack] if ack in ACKS:
+            return CALLS.get(call)
+        case [ack, call] if ack in ACKS:
+            return CALLS.get(call)
+    return None
 
 
 def _phase(text: str) -> str:
