@@ -129,16 +129,17 @@ def command(
 def _print_draft(sources: tuple[str, ...]) -> None:
     from tracekit.base.words import clean
     from tracekit.formats.text import head_of
-    from tracekit.inputs.logs import draft_for
     from tracekit.inputs.paths import find_files
     from tracekit.inputs.recognition import own_reader
+    from tracekit.inputs.saved_drafts import write_mapping
 
     files = find_files(sources)
     for error in files.errors.values():
         raise error
     write_for_programs()
-    emit(draft_for(files.paths).text, format="toml", end="")
-    emit("note: this mapping is a guess. Review it before you rely on a verdict.", err=True)
+    text, advice = write_mapping(files.paths)
+    emit(text, format="toml", end="")
+    emit(f"note: {advice}", err=True)
     name, first = next(iter(files.paths.items()))
     if first.is_file() and (known := own_reader(first, head_of(first))):
         emit(clean(f"note: {name} needs no mapping. Without --from, tracekit reads it as {known.name}."), err=True)

@@ -122,5 +122,5 @@ def unknown_format(path: Path, head: bytes) -> TracekitError:
     refuse_known_binary(path, head)
     return TracekitError(
         "TK201", "unknown file format", at=f"{path}, line 1:  {first_line(head)}", kind=ErrorKind.UNKNOWN_FORMAT,
-        help="tracekit list formats shows the known formats, and tracekit explain mapping shows how to read others",
+        help="tracekit list formats shows the known formats, and tracekit explain lines shows how to read others",
     )  # fmt: skip

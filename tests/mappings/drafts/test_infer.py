@@ -414,7 +414,7 @@ def test_logs_of_one_run_share_a_mapping(tmp_path: Path) -> None:
 
 def test_an_unknown_file_comes_with_its_way_out(tmp_path: Path) -> None:
     (tmp_path / "api.log").write_text(SERVICE)
-    with pytest.raises(TracekitError, match=r"(?s)unknown file format.*line 1:.*explain mapping"):
+    with pytest.raises(TracekitError, match=r"(?s)unknown file format.*line 1:.*explain lines"):
         read_traces(tmp_path / "api.log")
     in_folder = CliRunner().invoke(tracekit_command, ["analyze", str(tmp_path)]).output
     assert "unknown file format" in in_folder and "add --from infer" in in_folder

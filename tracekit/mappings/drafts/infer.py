@@ -226,7 +226,7 @@ def _without_damage(data: bytes) -> bytes:
 def _no_draft(path: Path, found: str) -> TracekitError:
     return TracekitError(
         "TK210", "cannot draft a mapping for the log", at=str(path), found=found,
-        want="rows that say who did what", help="tracekit explain mapping shows how to write one",
+        want="rows that say who did what", help="tracekit explain lines shows how to say what its lines mean",
         kind=ErrorKind.UNKNOWN_FORMAT,
     )  # fmt: skip
 
