@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -35,12 +35,12 @@ from tracekit.cli.text import (
     width,
     writable,
 )
-from tracekit.errors import TracekitError
+from tracekit.errors import ErrorKind, TracekitError
 
 if TYPE_CHECKING:
     from tracekit.inputs.config import Config
     from tracekit.report.ci.baseline import Baseline
-    from tracekit.report.ci.outcome import Outcome
+    from tracekit.report.ci.outcome import CheckedRun, Outcome
 
 OUTPUTS = ("text", "json", "jsonl", "junit", "sarif", "github", "gitlab")
 LOGS = ("text", "github")
@@ -364,7 +364,8 @@ def command(
     if alone := unjoined_logs(runs, config):
         _warn(f"note: {len(alone)} single-process logs are checked separately. If they are one run, add --join")
     for error in inputs.errors.values():
-        _warn(str(error))
+        if error.help or error.kind is not ErrorKind.UNKNOWN_FORMAT:  # One such error speaks for all.
+            _warn(str(error))
     checked, pages, arguments, among = [], [], [], len(runs) + len(inputs.errors)
     start_check = context.with_resource(check_progress(advance, named=len(runs) == 1))
     for paths, result in analyst.check_all(runs, config, shell.command(*sys.argv[1:]), start_check, is_stopped):
@@ -381,6 +382,7 @@ def command(
             arguments.append(shell.inputs(traces if among == 1 else paths, config.settings(*paths).from_))
         if NOT_CHECKED not in result:
             _log(describe_run(checked[-1], among, style, verbose, width()), shown)
+    _suggest_lines(checked, sources.paths)
     if left_out := sum(NOT_CHECKED in run.result for run in checked):
         _warn(f"interrupted: {count(left_out, 'run')} not checked")
     outcome = _deliver(Outcome(checked, inputs.errors, len(inputs.skipped)), known, update_baseline, shown, files)
@@ -500,6 +502,22 @@ def _log(text: str, shown: str) -> None:
     """Prints text for people. If standard output carries a CI host's format, the text goes to standard error."""
     if shown not in ("json", "jsonl"):
         emit(text, err=shown not in LOGS)
+
+
+def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> None:
+    """Shows the shapes of the logs whose drafts gave no check anything to examine."""
+    from tracekit.results import Verdict
+    from tracekit.trace.accounts import DRAFTED
+
+    drafted = [run for run in runs if any(account.reader == DRAFTED for account in run.result.trace.accounts)]
+    idle = [run for run in drafted if all(check.verdict is Verdict.NOT_APPLICABLE for check in run.result.required)]
+    if not idle:
+        return
+    from tracekit.inputs.unknown_logs import Survey
+
+    survey = Survey([files[path] for run in idle for path in run.files if path in files])
+    if survey.shapes:
+        _warn(f"\nThe draft found nothing to check.\nhelp: {survey.as_options()}")
 
 
 def _warn(text: str) -> None:

@@ -102,7 +102,7 @@ def read_runs(
         if inputs.skipped.keys() >= set(paths):
             inputs.skipped = {path: why for path, why in inputs.skipped.items() if path not in paths}
     inputs.errors |= {path: error for path, error in unread.items() if path not in inputs.skipped}
-    _suggest_drafts(inputs.errors, files)
+    _suggest_lines(inputs.errors, files)
     inputs.runs = {_with_files(run, own, inputs.skipped, files): own for run, own in inputs.runs.items()}
     return inputs
 
@@ -339,12 +339,10 @@ def join_aligned(logs: list[Trace], *, is_asked: bool = False) -> Trace:
     return join(align(logs))
 
 
-def _suggest_drafts(errors: Mapping[str, TracekitError], files: Files) -> None:
-    """Files in a folder are not drafted unasked, so the last unknown one says how to ask."""
-    unknown = [
-        error for path, error in errors.items() if error.kind is ErrorKind.UNKNOWN_FORMAT and path not in files.named
-    ]
-    for error in unknown:
-        error.help = (
-            "name each log explicitly, or add --from infer to draft a mapping" if error is unknown[-1] else None
-        )
+def _suggest_lines(errors: Mapping[str, TracekitError], files: Files) -> None:
+    """Shows how to read the files of unknown formats. Skipped files do not pay for this."""
+    unknown = {path: error for path, error in errors.items() if error.kind is ErrorKind.UNKNOWN_FORMAT}
+    if unknown:
+        from tracekit.inputs.unknown_logs import suggest_lines
+
+        suggest_lines(unknown, files.paths, undrafted=unknown.keys() - files.named)
