@@ -90,7 +90,8 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
     weighed = _apply(doubts, results)
     if execution.excerpt is not None:
         return _as_excerpt(weighed, execution.excerpt)
-    return _suggest_complete(list(weighed.values()), execution, judge)
+    advised = _suggest_complete(list(weighed.values()), execution, judge)
+    return [_suggest_meaning(result, execution) for result in advised]
 
 
 def weigh_against(
@@ -125,7 +126,7 @@ def require_shown(results: Sequence[CheckResult], execution: Execution) -> list[
         if not any(reads(check, (field,)) for check in deciding):
             doubts += _left_out(result, field, execution.trace)
         for doubt in doubts:
-            result = by_name[name] = _withdraw(result, doubt)
+            result = by_name[name] = _suggest_meaning(_withdraw(result, doubt), execution)
     return list(by_name.values())
 
 
@@ -181,6 +182,16 @@ def _suggest_complete(results: list[CheckResult], execution: Execution, judge: J
     settled = {result.check for result in judge(complete, names) if result.verdict in DECIDED}
     step = "--complete, if the files contain every event of the run"
     return [replace(result, tried=(step,)) if result.check in settled else result for result in results]
+
+
+def _suggest_meaning(result: CheckResult, execution: Execution) -> CheckResult:
+    """Shows the way from an undecided draft to ``--line``."""
+    is_drafted = any(account.reader == DRAFTED for account in execution.trace.accounts)
+    if not is_drafted or not result.required or result.verdict is not Verdict.UNKNOWN:
+        return result
+    from tracekit.analysis.draft_advice import with_line_advice
+
+    return with_line_advice(result, execution)
 
 
 def _shows_losses(execution: Execution) -> bool:

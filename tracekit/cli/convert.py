@@ -127,17 +127,17 @@ def command(
 
 
 def _print_draft(sources: tuple[str, ...]) -> None:
+    from tracekit.analysis.saved_drafts import write_mapping
     from tracekit.base.words import clean
     from tracekit.formats.text import head_of
     from tracekit.inputs.paths import find_files
     from tracekit.inputs.recognition import own_reader
-    from tracekit.inputs.saved_drafts import write_mapping
 
     files = find_files(sources)
     for error in files.errors.values():
         raise error
     write_for_programs()
-    text, advice = write_mapping(files.paths)
+    text, advice = write_mapping(files)
     emit(text, format="toml", end="")
     emit(f"note: {advice}", err=True)
     name, first = next(iter(files.paths.items()))

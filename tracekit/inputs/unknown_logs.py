@@ -13,7 +13,7 @@ from tracekit.formats.text import HEAD, as_utf8, is_binary, open_binary, read_bl
 from tracekit.inputs.memory_files import MemoryPath
 from tracekit.inputs.unwrapping import Unwrapped
 from tracekit.inputs.wrappers import is_wrapped
-from tracekit.mappings.drafts.line_shapes import VALUE, LineShape, find_shapes
+from tracekit.mappings.drafts.line_shapes import VALUE, LineShape, find_shapes, is_sentence
 from tracekit.mappings.drafts.log_columns import inline
 from tracekit.mappings.lines.verbs import describe_verbs
 from tracekit.trace.parquet import MAGIC
@@ -71,6 +71,11 @@ class Survey:
             lines = f"the first {lines}"
         return f"{count(len(self.shapes), 'shape')} in {lines} of {_list_some([str(log) for log in self.logs])}"
 
+    @property
+    def is_prose(self) -> bool:
+        """Whether most lines are sentences, and not the rows of a table or JSON."""
+        return 2 * sum(map(is_sentence, self.lines)) > len(self.lines)
+
     def as_options(self) -> str:
         """Returns one screen of advice. What matters is often rare, such as an election, so both ends are shown."""
         shapes = self.shapes
@@ -87,8 +92,9 @@ class Survey:
                 *map(self._option, rare),
             ]
         return "\n".join([
-            "say what the lines that matter mean. Copy their options, name the values, and choose a verb,",
-            f"as in {shell.quoted('--line', f'{EXAMPLE} => leader')}",
+            "say what the lines that matter mean.",
+            "Copy their options, name the values, and choose a verb, as in",
+            f"  {shell.quoted('--line', f'{EXAMPLE} => leader')}",
             *options, "VERB is one of these:", indent(describe_verbs(), "  "), MANUAL,
         ])  # fmt: skip
 

@@ -6,7 +6,7 @@ import csv
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import partial
+from functools import lru_cache, partial
 from itertools import compress
 from pathlib import Path
 from typing import Any
@@ -89,7 +89,7 @@ class Draft:
     @property
     def mapping(self) -> MappingFile:
         """The draft, parsed as if it had been saved."""
-        return parse_mapping(self.text, UNSAVED)
+        return _parse_draft(self.text)
 
     @property
     def is_history(self) -> bool:
@@ -100,6 +100,15 @@ class Draft:
     def has_clocks(self) -> bool:
         """Whether it maps logical clocks."""
         return any(source.target in ("lamport", "vclock") for source in self.mapping.sources)
+
+    @property
+    def is_of_prose(self) -> bool:
+        """Whether its meanings were guessed from sentences, and not from the labels of a table."""
+        if not self.checkable or not self.topic:
+            return False
+        layout = self.mapping.layout
+        texts = [template.text for templates in layout.templates.values() for template in templates]
+        return len(layout.templates) == 1 and layout.kind != "csv" and any(re.search("[ {]", text) for text in texts)
 
     def ignoring(self, patterns: Sequence[str]) -> Draft:
         """Returns the draft with `ignore` set to some patterns."""
@@ -172,8 +181,14 @@ def _group(logs: Mapping[Path, bytes]) -> list[list[Path]]:
     return list(kinds.values())
 
 
+@lru_cache(maxsize=8)
+def _parse_draft(text: str) -> MappingFile:
+    """Compiling the templates takes longer than reading a small log, and each file asks for them."""
+    return parse_mapping(text, UNSAVED)
+
+
 def _read(logs: Mapping[Path, bytes], mapping: str) -> list[Trace]:
-    parsed = parse_mapping(mapping, UNSAVED)
+    parsed = _parse_draft(mapping)
     traces = []
     for left, (path, data) in enumerate(logs.items(), 1 - len(logs)):
         try:
@@ -234,7 +249,7 @@ def _no_draft(path: Path, found: str) -> TracekitError:
 def _annotate(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: str) -> Draft:
     """Puts comments above the mapping that say how it reads the logs."""
     accounts = [account for trace in traces for account in trace.accounts]
-    layout = parse_mapping(body, UNSAVED).layout
+    layout = _parse_draft(body).layout
     understood = sum(account.used - (layout.kind == "csv" and not layout.columns) for account in accounts)
     ignored = sum(trace.set_aside.count_of(SkipKind.IGNORED) for trace in traces)
     total = understood + ignored + sum(account.not_understood for account in accounts)

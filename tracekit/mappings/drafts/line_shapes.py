@@ -81,8 +81,16 @@ def find_shapes(lines: Iterable[str]) -> list[LineShape]:
 
 
 def template_of(line: str) -> str:
-    """Returns a template for one line."""
+    """Returns a template for one line. If the line was shortened, its last word is incomplete."""
+    if line.endswith("…"):
+        line = line.rpartition(" ")[0]
     return _as_template(_tokenize(_message_of(line)))
+
+
+def is_sentence(line: str) -> bool:
+    """Whether a line is made of words, unlike JSON or the row of a table."""
+    is_json = line.lstrip(" [").startswith(("{", '"'))
+    return not is_json and line.count(" ") > max(map(line.count, ",;\t"))
 
 
 def _rank(shapes: Iterable[LineShape]) -> list[LineShape]:

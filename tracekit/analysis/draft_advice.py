@@ -1,0 +1,85 @@
+"""Suggests a meaning for a line that a draft did not understand."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+
+from tracekit.analysis.causes.log_files import LogFiles
+from tracekit.base import shell
+from tracekit.base.statements import Why, has_code
+from tracekit.base.words import listed
+from tracekit.execution import Execution
+from tracekit.mappings.drafts.line_shapes import is_sentence, template_of
+from tracekit.results import CheckResult
+from tracekit.trace.accounts import DRAFTED, Shape, joint_uses
+from tracekit.trace.trace import Trace
+
+VERBS = {
+    "raft": ("leader", "candidate", "follower", "vote"),
+    "smr": ("apply",),
+    "lock": ("grant", "release"),
+    "atomic-commit": ("prepared", "refused", "committed", "aborted"),
+    "consistency": ("read", "write", "call", "ok"),
+    "snapshot": ("record", "send-marker", "receive-marker", "in-flight"),
+    **dict.fromkeys(("clock", "channel"), ("send", "receive", "event")),
+}
+"""By family of checks, the verbs for the lines that it reads."""
+
+
+def with_line_advice(result: CheckResult, execution: Execution) -> CheckResult:
+    """If a check is UNKNOWN because of a sentence that the draft did not understand, its first step is a ``--line``."""
+    trace = execution.trace
+    has_guessed_lines = any(account.templates for account in trace.accounts)
+    blamed = [shape for shape in _shapes(trace) if any(shape.example in reason for reason in result.reasons)]
+    steps = list(result.tried)
+    if blamed and (template := execution.derive(_templates).get(blamed[0].place)):
+        verbs = listed(VERBS.get(result.check.partition(".")[0], ("a verb",)), "or")
+        others = "each line that READ shows as guessed" if has_guessed_lines else "the other lines that matter"
+        steps[:0] = [
+            shell.quoted("--line", f"{template} => VERB{_process_setting(template, trace)}"),
+            f"in that option, name the values and write {verbs} (tracekit explain lines)",
+            f"add a --line for {others}, because --line replaces the draft",
+        ]
+    elif has_guessed_lines and has_code(result.reasons, Why.OPEN_QUESTION):
+        steps.append("or check the lines that READ shows as guessed, and pass each one with --line")
+    return replace(result, tried=tuple(dict.fromkeys(steps)))
+
+
+def templates_for_other_lines(trace: Trace) -> dict[str, str]:
+    """Returns, by place, a template for each shape of sentences that a draft did not understand."""
+    shapes = _shapes(trace)
+    # An example may lack the start of its line, which names the process.
+    lines = LogFiles(trace).quote(shape.place for shape in shapes)
+    templates = {}
+    for shape in shapes:
+        line = lines.get(shape.place, shape.example)
+        if is_sentence(line) and (template := template_of(_mask_processes(line, trace))):
+            templates[shape.place] = template
+    return templates
+
+
+def _templates(execution: Execution) -> dict[str, str]:
+    return templates_for_other_lines(execution.trace)
+
+
+def _shapes(trace: Trace) -> list[Shape]:
+    return [shape for account in trace.accounts if account.reader == DRAFTED for shape in account.shapes]
+
+
+def _mask_processes(line: str, trace: Trace) -> str:
+    """Makes each process one value, as in the guessed lines. ``S{}`` would give S1 a second name."""
+    for name in trace.processes:
+        written = f"[{name}]" if " " in name else name
+        if written in line and not name.isdecimal():
+            line = re.sub(rf"(?<!\w){re.escape(written)}(?!\w)", "0", line)
+    return line
+
+
+def _process_setting(template: str, trace: Trace) -> str:
+    """Returns the setting with which the guessed lines complete a name such as ``Node 1``, if the template needs it."""
+    for use in joint_uses(trace.accounts):
+        setting = re.search(r' process="?([^"{}]*)\{process\}\S*', use.line)
+        if setting and f"{setting[1]}{{}}" in template:
+            return setting[0]
+    return ""
