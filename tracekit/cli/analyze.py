@@ -505,19 +505,23 @@ def _log(text: str, shown: str) -> None:
 
 
 def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> None:
-    """Shows the shapes of the logs whose drafts gave no check anything to examine."""
+    """Shows the shapes of the logs whose drafts decide nothing, unless READ has shown lines to start from."""
     from tracekit.results import Verdict
     from tracekit.trace.accounts import DRAFTED
 
-    drafted = [run for run in runs if any(account.reader == DRAFTED for account in run.result.trace.accounts)]
-    idle = [run for run in drafted if all(check.verdict is Verdict.NOT_APPLICABLE for check in run.result.required)]
-    if not idle:
-        return
-    from tracekit.inputs.unknown_logs import Survey
+    logs = []
+    for run in runs:
+        drafted = [account for account in run.result.trace.accounts if account.reader == DRAFTED]
+        if run.result.verdict is not Verdict.UNKNOWN or not drafted:
+            continue
+        from tracekit.inputs.unknown_logs import Survey
 
-    survey = Survey([files[path] for run in idle for path in run.files if path in files])
-    if survey.shapes:
-        _warn(f"\nThe draft found nothing to check.\nhelp: {survey.as_options()}")
+        own = [files[path] for path in run.files if path in files]
+        is_idle = all(check.verdict is Verdict.NOT_APPLICABLE for check in run.result.required)
+        if is_idle or (not any(account.templates for account in drafted) and Survey(own[:1]).is_prose):
+            logs += own
+    if logs and (survey := Survey(logs)).shapes:
+        _warn(f"\nThe draft gives no verdict. Instead, {survey.as_options()}")
 
 
 def _warn(text: str) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -48,6 +48,7 @@ class Logs:
     named: the files that the user has named. Only these are drafted without ``--from infer``.
     about: what the settings say that the logs are about; see `Settings.subjects`.
     in_parallel: whether `read` has no effect but its result, so that other processes may call it.
+    join_logs: joins the logs of a run. Without it, a draft is not translated into lines.
     """
 
     read: Reader
@@ -56,6 +57,7 @@ class Logs:
     named: Collection[str] = field(default_factory=set)
     about: Collection[str] = ()
     in_parallel: bool = False
+    join_logs: Callable[[list[Trace]], Trace] | None = None
     _renamings: dict[Path, str] = field(default_factory=dict)
     """The mapping, `with_file_names`, for each file whose process has been renamed."""
 
@@ -151,7 +153,22 @@ class Logs:
                     note = how_to_save([path for others in alike if own[others] == own[paths] for path in others])
                     found = self._try(files[paths], (Drafted(drafts),))
                     outcomes[paths] = [_with_note(log, note) for log in found] if isinstance(found, list) else found
+            outcomes |= self._with_guessed_lines({p: outcomes[p] for p in alike if own[p]}, files, drafts)
         return outcomes
+
+    def _with_guessed_lines(
+        self, outcomes: Mapping[Paths, Outcome], files: Mapping[Paths, Path], drafts: Mapping[Path, Draft]
+    ) -> dict[Paths, Outcome]:
+        """Adds the lines that READ shows, if one draft of prose has read all the files."""
+        distinct = list(set(drafts.values()))
+        traces = {paths: outcome for paths, outcome in outcomes.items() if isinstance(outcome, list)}
+        if not self.join_logs or not traces or len(distinct) != 1 or not distinct[0].is_of_prose:
+            return {}
+        from tracekit.inputs.guessed_lines import with_guessed_lines
+
+        by_file = {files[paths]: traces.get(paths, []) for paths in outcomes}
+        annotated = with_guessed_lines(by_file, distinct[0].mapping, list(drafts), self.join_logs)
+        return {paths: annotated[files[paths]] for paths in traces}
 
     # Rotation
 

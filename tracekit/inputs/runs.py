@@ -187,7 +187,7 @@ def _read_logs(
             logs |= _read_with_function(formats, alike, bool(join))
             continue
         about = {subject for path in alike for subject in config.settings(path).subjects}
-        reader = Logs(read, formats, join, files.named, about, in_parallel)
+        reader = Logs(read, formats, join, files.named, about, in_parallel, join_aligned)
         some, errors = _read_described(reader, alike) if any(map(has_lines, formats)) else reader.read_all(alike)
         logs |= some
         failed |= errors

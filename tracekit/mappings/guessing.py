@@ -53,6 +53,10 @@ class Guesses:
         written: dict[str, str] = {}
         for source in mapping.sources:
             written.setdefault(source.target, _describe(source))
+        if mapping.drafted and mapping.lines:  # `doubt_choices` tests these two against the whole run.
+            written["kind"] = "given by the verbs"
+            if any("lock.name" in clause.verb.fields.values() for line in mapping.lines for clause in line.clauses):
+                written["lock.name"] = "given by the templates"
         for target in dict.fromkeys([*written, *(other.target for other in mapping.other_readings)]):
             others = [other for other in mapping.other_readings if other.target == target and not _is_omission(other)]
             if others or (mapping.drafted and target in written):

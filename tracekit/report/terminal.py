@@ -224,7 +224,8 @@ def _assumptions_block(result: RunResult, verbose: bool, width: int) -> str:
     if result.trace.accounts:
         dismissals = {shape.dismiss for account in result.trace.accounts for shape in account.shapes}
         lines = describe_accounts(result.trace.accounts, verbose, 2 if is_quiet else SHOWN_INPUTS)
-        blocks.append(_labelled_block("READ", lines, width, dismissals))
+        templates = {clean(line) for line in lines if line.partition(" × ")[0].replace(",", "").isdecimal()}
+        blocks.append(_labelled_block("READ", lines, width, dismissals | templates))
     if result.cuts:
         blocks.append(_labelled_block("PARTS", describe_cuts(result), width))
     told = {violation.broken_assumption for violation in result.violations}
