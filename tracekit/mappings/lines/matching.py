@@ -21,6 +21,7 @@ from tracekit.mappings.lines.expressions import Expressions, compile_line, fixed
 from tracekit.mappings.lines.language import Line
 from tracekit.mappings.lines.log import Log, with_strings
 from tracekit.mappings.lines.verbs import IGNORE
+from tracekit.trace.columns import matching
 
 _WRAPPING = np.isin(np.arange(256), list(b"\"' \t"))
 
@@ -55,10 +56,12 @@ class Matcher:
     Attributes
     ----------
     is_free: which rows no template has taken.
+    is_drafted: whether the optional templates are unreviewed guesses.
     """
 
-    def __init__(self, log: Log, description: Description) -> None:
+    def __init__(self, log: Log, description: Description, *, is_drafted: bool = False) -> None:
         self.log = log
+        self.is_drafted = is_drafted
         self.compiled = [(line, compile_line(line, description)) for line in description.templates]
         self.is_free = np.ones(len(log), np.bool_)
         self._may_match = _find_candidates(log, description.templates)
@@ -84,6 +87,10 @@ class Matcher:
 
     def _match(self, line: Line, expressions: Expressions) -> Matches:
         rows, texts = self._search(line, expressions.found)
+        if self.is_drafted and line.is_optional and len(rows):
+            is_plain = ~_say_more(line, expressions, texts)
+            rows = rows[is_plain]
+            texts = texts.filter(is_plain)
         if line.height > 1:
             is_apart = _without_overlaps(rows, line.height)
             rows = rows[is_apart]
@@ -136,6 +143,17 @@ def _find_candidates(log: Log, lines: Sequence[Line]) -> Bool:
         if expression.found_in(log.texts_at(sample(np.arange(len(log))))).mean() < 0.5:
             return expression.found_in(log.texts)
     return np.ones(len(log), np.bool_)
+
+
+def _say_more(line: Line, expressions: Expressions, texts: pa.Array) -> Bool:
+    """Returns which matches have words that a draft has not seen: "n1 released it late", or "n1 never released it"."""
+    before, *groups, behind = expressions.exact.extract(texts).flatten()
+    says_more = np.zeros(len(texts), np.bool_)
+    if not expressions.takes_rest:  # A quotation mark ends the message, and other columns follow.
+        says_more |= matching(behind, r'^[^"]*[\pL\d]')
+    if line.template.startswith("{process}"):
+        says_more |= matching(groups[0], r"^\pL+$") & matching(before, r"(?:^|[\s\[])\pL[\w-]*\d\]?:?\s+$")
+    return says_more
 
 
 def _any_in(expressions: Sequence[str], texts: pa.Array) -> Bool:
