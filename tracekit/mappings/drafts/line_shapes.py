@@ -113,7 +113,7 @@ def _tokenize(message: str) -> Tokens:
         if len(tokens) >= MAX_TOKENS:
             break
         gap = message[end : match.start()]
-        if gap.strip(" \t"):  # A template's blank does not match the blanks of other scripts.
+        if gap.strip(" \t\xa0"):  # A template's blank does not match the blanks of other scripts.
             tokens.append(ANY_TEXT)
         tokens.append(f" {_generalize(match)}" if gap else _generalize(match))
         end = match.end()
