@@ -280,7 +280,11 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
     reason = Statement(Why.INPUT_SKIPPED, sentence)
     if first.dismiss:
         return Doubt(result, reason, (f"map such lines, or ignore them in the mapping: {first.dismiss}",))
-    reader = next(account.reader for account in trace.accounts if first in account.shapes)
+    account = next(account for account in trace.accounts if first in account.shapes)
+    reader = account.reader
+    if account.templates and reader != DRAFTED:
+        step = "repair such lines, or give them a template; if they do not matter, put it first, with => ignore"
+        return Doubt(result, reason, (step,))
     is_mapped = reader == DRAFTED or reader.endswith(".toml")
     return Doubt(result, reason, ("give such lines a meaning in the mapping, or repair them",) if is_mapped else ())
 
