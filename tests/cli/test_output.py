@@ -91,6 +91,7 @@ def test_only_one_function_prints():
         "cli/text.py": {"Console"},  # animates escaped labels on a terminal
         "analysis/parts/cluster.py": {"logging.getLogger"},  # silences Dask
         "inputs/values.py": {"logging.getLogger"},  # escaped notes for callers of the library
+        "inputs/reader_functions.py": {"sys.stderr"},  # keeps what a user's own function prints out of JSON
         "kernels/compiled/cache.py": {"logging.getLogger"},  # notes without recorded text
         "report/markdown.py": {"Console", "console.print"},  # into a string
         "kernels/compiled/self_test.py": {"sys.stdout"},  # into a pipe to its parent

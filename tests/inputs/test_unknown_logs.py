@@ -15,10 +15,10 @@ from click.testing import CliRunner
 from tracekit.cli.main import tracekit_command
 from tracekit.inputs import unknown_logs
 from tracekit.inputs.unknown_logs import Survey
+from tracekit.mappings.descriptions.description import Description
+from tracekit.mappings.descriptions.language import parse_line
 from tracekit.mappings.drafts.line_shapes import find_shapes
-from tracekit.mappings.lines.description import Description
 from tracekit.mappings.lines.expressions import compile_line
-from tracekit.mappings.lines.language import parse_line
 
 LOG = "10:00:01 INFO k1 ist's in Runde 4\n10:00:02 INFO k2 wartet auf $HOME\n10:00:03 WARN k2 ist's in Runde 4\n"
 PIECES = [

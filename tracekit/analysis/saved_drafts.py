@@ -19,9 +19,9 @@ from tracekit.inputs.paths import Files
 from tracekit.inputs.recognition import INFER
 from tracekit.inputs.runs import read_runs
 from tracekit.inputs.unknown_logs import Survey
+from tracekit.mappings.descriptions.language import parse_line
 from tracekit.mappings.drafts.infer import Draft
 from tracekit.mappings.drafts.log_columns import inline
-from tracekit.mappings.lines.language import parse_line
 from tracekit.results import Verdict
 from tracekit.trace.accounts import joint_uses
 from tracekit.trace.guesses import ANY_FIELD

@@ -282,7 +282,7 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
         return Doubt(result, reason, (f"map such lines, or ignore them in the mapping: {first.dismiss}",))
     account = next(account for account in trace.accounts if first in account.shapes)
     reader = account.reader
-    if account.templates and reader != DRAFTED:
+    if account.is_described:
         step = "repair such lines, or give them a template; if they do not matter, put it first, with => ignore"
         return Doubt(result, reason, (step,))
     is_mapped = reader == DRAFTED or reader.endswith(".toml")

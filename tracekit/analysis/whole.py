@@ -294,7 +294,7 @@ def describe_unchecked(
     absent = sorted({name.partition(".")[0] for name in check_names()} - families)
     phrases = [f"{count(unasked, 'other check')} (--all runs them)"] if unasked else []
     if execution.trace.run.is_described:
-        from tracekit.mappings.lines.verbs import describe_other_rules
+        from tracekit.mappings.descriptions.verbs import describe_other_rules
 
         phrases += describe_other_rules(execution.trace.run.claims or (), applicable)
     phrases += ["liveness"] if not execution.trace.run.quiescent else []

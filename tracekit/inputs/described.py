@@ -12,10 +12,10 @@ import pyarrow as pa
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
 from tracekit.inputs.thread_order import in_vector_order
+from tracekit.mappings.descriptions.description import Description
+from tracekit.mappings.descriptions.language import Line
 from tracekit.mappings.lines.account import closeness
-from tracekit.mappings.lines.description import Description
 from tracekit.mappings.lines.expressions import compile_line
-from tracekit.mappings.lines.language import Line
 from tracekit.mappings.lines.linking import link_run
 from tracekit.trace.accounts import Account, TemplateUse
 from tracekit.trace.run import UNLINKED

@@ -12,8 +12,8 @@ from tracekit.base.statements import Assumed
 from tracekit.base.words import count
 from tracekit.inputs.aligning import time_range
 from tracekit.inputs.series import follow_each_other
+from tracekit.mappings.descriptions.verbs import NEW_RUN
 from tracekit.mappings.lines.names import pattern_of
-from tracekit.mappings.lines.verbs import NEW_RUN
 from tracekit.mappings.rows import without_extensions
 from tracekit.trace.accounts import Account
 from tracekit.trace.guesses import PASS, Alternative, Guess

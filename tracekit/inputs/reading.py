@@ -142,7 +142,7 @@ def existing(path: str | os.PathLike[str]) -> Path:
 
 
 def _read_file(file: Path, format: str | Sequence[str] | None, progress: Progress | None) -> list[Trace]:
-    formats = [format] if isinstance(format, str) else list(format or ())
+    formats = _as_list(format)
     if any(map(is_function, formats)):
         from tracekit.inputs.reader_functions import read_with_function
 

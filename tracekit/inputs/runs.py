@@ -18,7 +18,7 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.logs import Logs, Origins
 from tracekit.inputs.paths import Files, find_files
-from tracekit.inputs.readers import MISFITS, has_lines, is_function, mapping_in, with_file_names
+from tracekit.inputs.readers import MISFITS, has_lines, is_function
 from tracekit.inputs.reading import Reader, existing, read_traces
 from tracekit.inputs.recognition import late_start
 from tracekit.inputs.settings import Settings
@@ -188,33 +188,16 @@ def _read_logs(
             continue
         about = {subject for path in alike for subject in config.settings(path).subjects}
         reader = Logs(read, formats, join, files.named, about, in_parallel, join_aligned)
-        some, errors = _read_described(reader, alike) if any(map(has_lines, formats)) else reader.read_all(alike)
+        if any(map(has_lines, formats)):
+            from tracekit.inputs.described_logs import read_described_logs
+
+            some, errors = read_described_logs(reader, alike)
+        else:
+            some, errors = reader.read_all(alike)
         logs |= some
         failed |= errors
     # Settings may declare only some logs of a run complete.
     return {log.declaring(config.settings(*own).complete, None): own for log, own in logs.items()}, failed
-
-
-def _read_described(reader: Logs, files: Mapping[str, Path]) -> tuple[Origins, dict[str, TracekitError]]:
-    """Reads files by their lines. Raises TracekitError TK212 or TK213, since a wrong template is wrong for them all."""
-    from tracekit.inputs.described import require_matches
-    from tracekit.inputs.described_files import name_files, rename_by_content
-
-    def read_as(names: Mapping[str, str]) -> tuple[Origins, dict[str, TracekitError]]:
-        formats = [with_file_names(format, names) if has_lines(format) else format for format in reader.formats]
-        return replace(reader, formats=formats).read_all(files)
-
-    names = name_files(files.values(), join=bool(reader.join))
-    logs, errors = read_as(names)
-    renamed = rename_by_content(names, [files[path] for log, paths in logs.items() if len(log) for path in paths])
-    if renamed != names:
-        logs, errors = read_as(renamed)
-    for error in errors.values():
-        if error.code == "TK213":
-            raise error
-    for format in filter(has_lines, reader.formats if logs else ()):
-        require_matches(mapping_in(format).lines, (account for log in logs for account in log.accounts))
-    return logs, errors
 
 
 def _read_with_function(formats: Sequence[str], files: Mapping[str, Path], join: bool) -> Origins:

@@ -13,9 +13,9 @@ from tracekit.formats.text import HEAD, as_utf8, is_binary, open_binary, read_bl
 from tracekit.inputs.memory_files import MemoryPath
 from tracekit.inputs.unwrapping import Unwrapped
 from tracekit.inputs.wrappers import is_wrapped
+from tracekit.mappings.descriptions.verbs import describe_verbs
 from tracekit.mappings.drafts.line_shapes import VALUE, LineShape, find_shapes, is_sentence
 from tracekit.mappings.drafts.log_columns import inline
-from tracekit.mappings.lines.verbs import describe_verbs
 from tracekit.trace.parquet import MAGIC
 
 MAX_BYTES = 2 << 20

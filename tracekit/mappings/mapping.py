@@ -32,7 +32,7 @@ from tracekit.trace.subjects import CORE_SUBJECTS, about_subjects
 from tracekit.vocabulary.span import SPAN_ID
 
 if TYPE_CHECKING:
-    from tracekit.mappings.lines.language import Line
+    from tracekit.mappings.descriptions.language import Line
 
 TOP = ("absent", "csv", "date", "decimal", "drafted", "encoding", "event", "ignore", "in_order", "lines",
        "one_recorder", "only", "operation", "otherwise", "patterns", "recognise", "run", "sequential", "servers",
@@ -328,8 +328,8 @@ def mapping_of_lines(texts: Sequence[str]) -> MappingFile:
 
 
 def _parse_lines(places: Mapping[str, str]) -> tuple[Line, ...]:
-    from tracekit.mappings.lines.description import Description
-    from tracekit.mappings.lines.language import parse_line
+    from tracekit.mappings.descriptions.description import Description
+    from tracekit.mappings.descriptions.language import parse_line
 
     lines = tuple(parse_line(text, place) for text, place in places.items())
     Description(lines).validate()

@@ -8,9 +8,9 @@ import pytest
 
 from tests.mappings.lines.support import LEADER, column
 from tracekit.formats.captures import KERNEL_FROM
-from tracekit.mappings.lines.description import Description
+from tracekit.mappings.descriptions.description import Description
+from tracekit.mappings.descriptions.language import parse_line
 from tracekit.mappings.lines.expressions import compile_line
-from tracekit.mappings.lines.language import parse_line
 
 
 def compiled(template):
@@ -100,6 +100,12 @@ def test_the_right_side_can_use_any_column(text):
 
 def test_a_setting_joins_constants_and_placeholders():
     assert column("server 1 up", "process", '{type} {id} up => event process="{type} #{id}"') == ["server #1"]
+
+
+def test_a_full_name_has_the_fields_of_its_domain():
+    line = "for {lease_ns} => lock.grant name=db"
+    assert column("for 10 s", "lock.lease_ns", line) == [10**10]
+    assert column("for 10 s", "lock.name", line) == ["db"]
 
 
 def test_matches_are_counted_in_each_process():

@@ -3,8 +3,10 @@
 import json
 from pathlib import Path
 
+import jsonschema
 import pytest
 
+import tracekit
 from tests.mappings.lines.support import ERROR, HOLDS, LEADER, UNKNOWN, VIOLATED, analyze, command, verdict, write
 
 VOTE = "{process} voted for {candidate} ... term {term} => vote"
@@ -81,6 +83,8 @@ def test_much_chatter_hides_no_line():
 
 def test_the_json_result_lists_the_templates():
     output = analyze("n1 leads term 1", LEADER, options="--format json")[1]
+    schema = Path(tracekit.__file__).with_name("result.schema.json")
+    jsonschema.validate(json.loads(output), json.loads(schema.read_text("utf-8")))
     assert f'"line": {json.dumps(LEADER)}, "count": 1, "place": "run.log:1"' in output
 
 
@@ -123,6 +127,11 @@ def test_a_last_line_that_may_be_torn_does_not_pass():
 ])  # fmt: skip
 def test_each_file_is_a_process(names):
     assert verdict(dict.fromkeys(names, "won 1"), WON) == VIOLATED
+
+
+def test_places_tell_files_of_one_name_apart():
+    assert "may matter: b/out.log:1" in analyze({"a/out.log": "won 1", "b/out.log": "WON 1"}, WON)[1]
+    assert "b/out.log:1 won it" in analyze({"a/out.log": "won 1", "b/out.log": "won it"}, WON)[1]
 
 
 def test_the_files_of_a_rotated_log_are_one_process():

@@ -13,12 +13,7 @@ from tracekit.analysis.follow.logs import Log, sample_of_run
 from tracekit.analysis.parts.census import Census, by_row, largest
 from tracekit.analysis.parts.clocks import arrives_early
 from tracekit.analysis.parts.large_run import Numbering, has_moved_times, outline_of
-from tracekit.analysis.parts.linking import (
-    Meanings,
-    find_meanings,
-    has_changed,
-    link_piece,
-)
+from tracekit.analysis.parts.linking import Meanings, find_meanings, has_changed, link_piece
 from tracekit.analysis.parts.ordering import EARLIEST, best_clock, moments, must_wait, readings
 from tracekit.analysis.parts.rows import LOST, compacted, conform, stack, where, with_columns, without_columns
 from tracekit.analysis.parts.sample import WEIGHT

@@ -8,11 +8,7 @@ from typing import Any
 
 from tracekit.analysis.follow.inputs import Arrival
 from tracekit.analysis.parts.census import Piece, sample_of_log
-from tracekit.analysis.parts.linking import (
-    as_one_log,
-    is_unlinked,
-    without_open_links,
-)
+from tracekit.analysis.parts.linking import as_one_log, is_unlinked, without_open_links
 from tracekit.analysis.parts.rows import stack
 from tracekit.analysis.parts.sample import sample_of
 from tracekit.base.statements import facts_of

@@ -10,11 +10,7 @@ from pathlib import Path
 import numpy as np
 
 from tracekit.analysis.parts.census import Census, by_row, largest, untriable
-from tracekit.analysis.parts.linking import (
-    Meanings,
-    find_meanings,
-    link_piece,
-)
+from tracekit.analysis.parts.linking import Meanings, find_meanings, link_piece
 from tracekit.analysis.parts.rows import LOST, conform, with_columns, without_columns
 from tracekit.analysis.parts.sample import WEIGHT
 from tracekit.analysis.parts.survey import Log, Stretch

@@ -12,9 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.analysis.parts.cut import first_of_each, last_of_each
-from tracekit.analysis.parts.linking import (
-    is_unlinked,
-)
+from tracekit.analysis.parts.linking import is_unlinked
 from tracekit.analysis.parts.rows import FEW_STRINGS, compacted, with_columns
 from tracekit.base.arrays import Bool, Int64, factorize
 from tracekit.history.operations import client_rows

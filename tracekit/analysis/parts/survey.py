@@ -13,9 +13,7 @@ from pathlib import Path
 import numpy as np
 
 from tracekit.analysis.parts.census import Census, Piece, count_on, sample_of_log, with_metadata_of_all
-from tracekit.analysis.parts.linking import (
-    as_one_log,
-)
+from tracekit.analysis.parts.linking import as_one_log
 from tracekit.analysis.parts.scratch import Scratch
 from tracekit.analysis.parts.splits import InMemory, RowGroups, Split, Stored
 from tracekit.base.arrays import Int64

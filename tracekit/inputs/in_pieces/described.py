@@ -17,10 +17,10 @@ from tracekit.inputs.in_pieces.dialect import Reading, event_lines
 from tracekit.inputs.in_pieces.mapped import Mapped
 from tracekit.inputs.recognition import recognise
 from tracekit.mappings.building import OP_NAME
-from tracekit.mappings.lines.description import Description
+from tracekit.mappings.descriptions.description import Description
+from tracekit.mappings.descriptions.verbs import NEW_RUN
 from tracekit.mappings.lines.reader import read_described
 from tracekit.mappings.lines.times import SAMPLE, SPELLINGS, at_start
-from tracekit.mappings.lines.verbs import NEW_RUN
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.join import without_line_order
 from tracekit.trace.trace import Trace

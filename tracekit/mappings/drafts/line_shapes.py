@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 
 from tracekit.formats.time_spellings import TIMES
 from tracekit.formats.words import word_list
-from tracekit.mappings.lines.language import MAX_PLACEHOLDERS, PART
+from tracekit.mappings.descriptions.language import MAX_PLACEHOLDERS, PART
 
 VALUE = "{}"
 ANY_TEXT = "..."

@@ -16,9 +16,9 @@ from tracekit.formats.tables.table import Needs, Table
 from tracekit.formats.text import Rejects
 from tracekit.formats.times import UNITS
 from tracekit.mappings.column_reader import ColumnReader
-from tracekit.mappings.lines.language import PART
+from tracekit.mappings.descriptions.language import PART
+from tracekit.mappings.descriptions.verbs import IGNORE, find_verb, short_verbs
 from tracekit.mappings.lines.names import NAMES
-from tracekit.mappings.lines.verbs import IGNORE, find_verb, short_verbs
 from tracekit.mappings.mapping import MappingFile, Source
 from tracekit.mappings.rows import FILE, PATH, read_table
 from tracekit.mappings.templates import MEANING, Template

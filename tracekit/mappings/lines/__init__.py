@@ -1,6 +1,5 @@
 """Reads a log whose author says what its lines mean: ``{process} leads term {term} => leader``.
 
-    language, verbs, description    what the user wrote, validated
     expressions, matching           which template each line matches
     fields, columns, times          the fields of each verb, from the line and its surroundings
     events, calls                   the columns of a trace

@@ -19,12 +19,12 @@ from tracekit.formats.expressions import Expression
 from tracekit.formats.leftovers import mask
 from tracekit.formats.text import Clues
 from tracekit.formats.values import Values
+from tracekit.mappings.descriptions.language import Line
+from tracekit.mappings.descriptions.verbs import IGNORE
 from tracekit.mappings.lines.expressions import fixed_words
 from tracekit.mappings.lines.fields import Batch
-from tracekit.mappings.lines.language import Line
 from tracekit.mappings.lines.log import Log
 from tracekit.mappings.lines.matching import Matches
-from tracekit.mappings.lines.verbs import IGNORE
 from tracekit.mappings.mapping import MappingFile
 from tracekit.trace.accounts import GLUED, NEAR, Shape, TemplateUse
 from tracekit.trace.columns import numbers_of

@@ -14,9 +14,9 @@ from tracekit.formats.text import Rejects
 from tracekit.formats.values import Values
 from tracekit.history.intervals import READS
 from tracekit.mappings.blanks import WRITES
+from tracekit.mappings.descriptions.description import RESPONSES
 from tracekit.mappings.events import Events, operations_as_events
 from tracekit.mappings.guessing import Guesses
-from tracekit.mappings.lines.description import RESPONSES
 from tracekit.mappings.lines.events import INSTANT, ORIGIN, WHOLE, select
 from tracekit.mappings.lines.log import Log, deduplicate, latest
 

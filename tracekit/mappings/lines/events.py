@@ -19,9 +19,16 @@ from tracekit.formats.values import Values
 from tracekit.mappings.blanks import NIL, OUTCOMES, TROUBLE
 from tracekit.mappings.channels import channel_contents
 from tracekit.mappings.column_reader import ColumnReader, type_of
+from tracekit.mappings.descriptions.description import (
+    INSTANCES,
+    RESPONSES,
+    TIME_FIELD,
+    Description,
+    how_to_give,
+    own_column,
+)
 from tracekit.mappings.events import Events
 from tracekit.mappings.lines.columns import NULL
-from tracekit.mappings.lines.description import INSTANCES, RESPONSES, TIME_FIELD, Description, how_to_give, own_column
 from tracekit.mappings.lines.fields import Batch
 from tracekit.mappings.lines.log import Log, deduplicate, scatter, with_strings
 from tracekit.mappings.lines.names import NAMES
@@ -172,6 +179,8 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
         return values.map(_outcome_of), "ok, fail or info"
     if column == "snapshot.value" and verb == "in-flight":
         return values.map(_sum_of), "an amount or a list of amounts"
+    if column.endswith("_ns") and (lengths := parse_times(values, "ns", None)):
+        return lengths.ns, "a duration"
     wanted = type_of(column)
     if wanted in (Type.TEXTS, Type.VECTOR):
         values = values.map(channel_contents)

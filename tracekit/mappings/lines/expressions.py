@@ -7,10 +7,10 @@ from collections.abc import Mapping
 
 from tracekit.base.immutable import immutable_value
 from tracekit.formats.expressions import Expression
-from tracekit.mappings.lines.description import TIME_FIELD, Description
-from tracekit.mappings.lines.language import EVERY_LINE, PART, Line
+from tracekit.mappings.descriptions.description import TIME_FIELD, Description
+from tracekit.mappings.descriptions.language import EVERY_LINE, PART, Line
+from tracekit.mappings.descriptions.verbs import HEADER
 from tracekit.mappings.lines.times import TIMESTAMP
-from tracekit.mappings.lines.verbs import HEADER
 from tracekit.mappings.templates import DURATION, MARKS, WORD
 from tracekit.trace.schema import Type
 from tracekit.trace.vectors import VECTORS
@@ -97,6 +97,8 @@ def _form_of(name: str, line: Line, description: Description) -> str:
         field = find_field(column) if column else None
         if column in VECTORS:
             return VECTOR
+        if field and field.unit == "ns":
+            return MEASURE
         if field and field.type is Type.INT and column != "op" and clause.name != "in-flight":
             return NUMBER
     return VALUE

@@ -11,12 +11,12 @@ import pyarrow as pa
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.formats.values import Values
+from tracekit.mappings.descriptions.description import Description
+from tracekit.mappings.descriptions.language import COUNTER, REFERENCE, Clause, Line
+from tracekit.mappings.descriptions.verbs import HEADER, NEW_RUN
 from tracekit.mappings.lines.columns import Columns
-from tracekit.mappings.lines.description import Description
-from tracekit.mappings.lines.language import COUNTER, REFERENCE, Clause, Line
 from tracekit.mappings.lines.log import Log, count_within, deduplicate, latest, scatter
 from tracekit.mappings.lines.matching import Matches
-from tracekit.mappings.lines.verbs import HEADER, NEW_RUN
 
 
 @immutable

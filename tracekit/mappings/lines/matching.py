@@ -16,11 +16,11 @@ from tracekit.formats.captures import SLICE, bytes_of
 from tracekit.formats.expressions import Expression
 from tracekit.formats.tables.cells import build_columns
 from tracekit.formats.values import Values
-from tracekit.mappings.lines.description import TIME_FIELD, Description
+from tracekit.mappings.descriptions.description import TIME_FIELD, Description
+from tracekit.mappings.descriptions.language import Line
+from tracekit.mappings.descriptions.verbs import IGNORE
 from tracekit.mappings.lines.expressions import Expressions, compile_line, fixed_words
-from tracekit.mappings.lines.language import Line
 from tracekit.mappings.lines.log import Log, with_strings
-from tracekit.mappings.lines.verbs import IGNORE
 from tracekit.trace.columns import matching
 
 _WRAPPING = np.isin(np.arange(256), list(b"\"' \t"))

@@ -16,12 +16,12 @@ from tracekit.base import exact_json
 from tracekit.base.words import clean, listed, shorten
 from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.values import Values
+from tracekit.mappings.descriptions.description import Description
+from tracekit.mappings.descriptions.language import parse_line
 from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.lines.columns import Columns
-from tracekit.mappings.lines.description import Description
 from tracekit.mappings.lines.events import DATA, Translator
 from tracekit.mappings.lines.fields import Fields
-from tracekit.mappings.lines.language import parse_line
 from tracekit.mappings.lines.log import Log
 from tracekit.mappings.lines.matching import Matches
 from tracekit.mappings.lines.reader import split_runs

@@ -15,12 +15,12 @@ from tracekit.formats.tables.table import Table
 from tracekit.formats.text import Rejects
 from tracekit.mappings.building import build_trace
 from tracekit.mappings.column_reader import ColumnReader
+from tracekit.mappings.descriptions.description import Description
+from tracekit.mappings.descriptions.language import Clause, Line
 from tracekit.mappings.events import Events
 from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.lines.calls import complete_calls, take_process_from_call
-from tracekit.mappings.lines.description import Description
 from tracekit.mappings.lines.events import ORIGIN, WHOLE, Translator
-from tracekit.mappings.lines.language import Clause, Line
 from tracekit.mappings.lines.log import Log, deduplicate
 from tracekit.mappings.lines.names import resolve_names
 from tracekit.mappings.lines.single_process import FILE, PLACEHOLDER

@@ -11,7 +11,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.line_options import OPTION
 from tracekit.base.words import clean, shorten
 from tracekit.errors import TracekitError, nearest
-from tracekit.mappings.lines.verbs import DIRECTIVES, IGNORE, describe_verbs, find_verb, verb_names
+from tracekit.mappings.descriptions.verbs import DIRECTIVES, IGNORE, describe_verbs, find_verb, verb_names
 from tracekit.vocabulary.verbs import Verb
 
 ARROW = "=>"

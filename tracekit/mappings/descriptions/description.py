@@ -9,8 +9,8 @@ from functools import cached_property
 from tracekit.base.immutable import immutable
 from tracekit.base.spelling import near_miss
 from tracekit.errors import nearest
-from tracekit.mappings.lines.language import Clause, Line, invalid_line
-from tracekit.mappings.lines.verbs import HEADER, all_evidence
+from tracekit.mappings.descriptions.language import Clause, Line, invalid_line
+from tracekit.mappings.descriptions.verbs import HEADER, all_evidence
 from tracekit.trace.run import DEFAULTS
 from tracekit.trace.schema import FIELD
 from tracekit.vocabulary import find_field, find_vocabulary
@@ -72,9 +72,10 @@ class Description:
         if time := TIME_FIELD.fullmatch(field):
             is_call = ("f" in clause.verb.constants and not clause.is_instant) or clause.name in RESPONSES
             return TIME_COLUMNS[time["role"]] if is_call or time["role"] == "time" else None
-        if field in OF_EVERY_VERB or "." in field or (field in ONLY_IF_SET and field in clause.settings):
-            return field
         column = clause.verb.fields.get(field)
+        is_set = field in ONLY_IF_SET and field in clause.settings and column is None
+        if field in OF_EVERY_VERB or "." in field or is_set:
+            return field
         if column == "carried.lamport" and self._carries_vectors(line, clause):
             return "carried.vclock"
         if column == "snapshot.value" and clause.name in ("send", "receive") and not self.has("record"):

@@ -1,0 +1,1 @@
+"""What the user says that lines mean, parsed and validated. `tracekit.mappings.lines` applies it to logs."""
