@@ -87,6 +87,7 @@ def test_numbers_and_names_lose_their_punctuation(text):
 @pytest.mark.parametrize("text", [
     '{"who": "n1", "msg": "won", "t": 3}',
     '10:00:00 INFO won {"who": "n1", "t": 3}',
+    '[ /   { /     "who": "n1", /     "msg": "won", /     "t": 3 /   } / ]',
     'who=n1 msg="won" t=3',
     "who,what,t / n1,won,3",
     "Who;What;T / n1;won;3",

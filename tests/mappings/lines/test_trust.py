@@ -107,6 +107,21 @@ def test_a_command_that_is_cut_short_blocks_a_pass():
     assert verdict("a applies 1 set x=1 / b applies 1 set x=1", line) == HOLDS
 
 
+def test_one_sort_of_decision_passes_only_if_everyone_has_it():
+    line = "{process} commits {txn} => committed"
+    assert verdict("a commits t1 / b commits t1", line) == HOLDS
+    code, output = analyze("a commits t1 / b commits t1 / a commits t2 / b rolls t2 back", line)
+    assert code == UNKNOWN
+    assert "=> aborted?" in output
+
+
+def test_many_runs_that_hold_still_show_how_they_were_read():
+    code, output = analyze(" / ".join(["start / n1 leads term 1"] * 12), "start => new-run", LEADER)
+    assert code == HOLDS
+    assert "run.log#12" in output
+    assert output.count(f"12 × {LEADER}") == 1
+
+
 def test_optional_templates_that_match_nothing_prove_nothing():
     assert verdict("hello", f"{LEADER}?") == UNKNOWN
 

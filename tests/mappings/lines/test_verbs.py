@@ -63,6 +63,21 @@ CASES = {
     "numeric order": ({"p2.log": "sent [1, 0]", "p10.log": "got [1, 0] now [1, 1]"}, VECTORS, ("[1, 1]", "[0, 1]")),
     "named components": ({"p1.log": "sent {1: 1}", "p2.log": "got {1: 1} now {1: 1, 2: 1}"}, VECTORS, ("1: 1, ", "")),
     "unused component": ({"p1.log": "sent 0 1 0", "p2.log": "got 0 1 0 now 0 1 1"}, VECTORS, ("0 1 1", "0 0 1")),
+    "names in no order": (
+        {"server.log": "sent [1, 0] / sent [2, 0]", "ann.log": "got [1, 0] now [1, 1]"},
+        VECTORS,
+        ("[1, 1]", "[0, 1]"),
+    ),
+    "ids only in calls": (
+        "a put 1 r1 / a done / b get r2 / b got 1",
+        ["{process} put {value} {request} => call f=write", "{process} get {request} => call f=read", *CALLS[2:]],
+        ("got 1", "got nil"),
+    ),
+    "the word none": (
+        "put none / del / get nil",
+        ["put {value} => write", "del => write value=nil", "get {value} => read"],
+        ("nil", "none"),
+    ),
     "undescribed tick": (
         {"a.log": "sent [1,0] / got [0,1] now [3,1] / sent [4,1]", "b.log": "sent [0,1]"},
         VECTORS,

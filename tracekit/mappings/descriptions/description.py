@@ -78,9 +78,17 @@ class Description:
             return field
         if column == "carried.lamport" and self._carries_vectors(line, clause):
             return "carried.vclock"
+        if column == "op" and not self._pairs_by_request:
+            return None
         if column == "snapshot.value" and clause.name in ("send", "receive") and not self.has("record"):
             return None
         return column
+
+    @cached_property
+    def _pairs_by_request(self) -> bool:
+        """An id that only the calls or only the responses have pairs nothing."""
+        verbs = {clause.name for line, clause in self.events if "request" in self.fields_of(line, clause)}
+        return "call" in verbs and not verbs.isdisjoint(RESPONSES)
 
     def _carries_vectors(self, line: Line, clause: Clause) -> bool:
         if "lamport" in self.fields_of(line, clause):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Mapping
 
 from tracekit.base import shell
@@ -26,6 +25,7 @@ PART = re.compile(
     r"|(?P<gap>(?:\s*\.\.\.)+\s*)|(?P<blank>\s+)|(?P<text>.)"
 )
 """Matches one part of a template: a placeholder, a line break, ``...``, blanks, or a character of fixed text."""
+_QUOTED = re.compile("\"[^\"]*\"|'[^']*'")
 REFERENCE = re.compile(r"\{([^{}]+?)(?:\.\.\.)?\}")
 """Matches a placeholder or a column on the right side."""
 
@@ -121,10 +121,9 @@ def _split_clauses(meaning: str, at: str) -> list[list[str]]:
         if word == ";":
             clauses.append([])
             continue
-        try:
-            clauses[-1].append(" ".join(shlex.split(word)))
-        except ValueError:
-            raise invalid_line(f"a quotation mark in {word} is not closed", at) from None
+        if re.search("[\"']", _QUOTED.sub("", word)):
+            raise invalid_line(f"a quotation mark in {word} is not closed", at)
+        clauses[-1].append(_QUOTED.sub(lambda quoted: quoted[0][1:-1], word))
     if not any(clauses):
         raise invalid_line("the line has no verb", at, want=describe_verbs())
     return [words for words in clauses if words]

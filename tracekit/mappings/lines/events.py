@@ -16,7 +16,7 @@ from tracekit.formats.numbers import parse_integer
 from tracekit.formats.tables.table import Table
 from tracekit.formats.text import Rejects
 from tracekit.formats.values import Values
-from tracekit.mappings.blanks import NIL, OUTCOMES, TROUBLE
+from tracekit.mappings.blanks import OUTCOMES, TROUBLE
 from tracekit.mappings.channels import channel_contents
 from tracekit.mappings.column_reader import ColumnReader, type_of
 from tracekit.mappings.descriptions.description import (
@@ -44,6 +44,8 @@ WHOLE = "@whole"
 """The column that marks the lines with a whole call."""
 INSTANT = "instant"
 DATA = ("value", "old", "answer")
+NIL = r"^[<(]?(?:nil|null|NULL|None|undefined)[>)]?$"
+"""Matches how programming languages print that there is no value. A word such as ``none`` may be a value."""
 NARROW = (
     "correct the template, or put a template for such lines before it, with the verb `ignore` if they do not matter"
 )
@@ -164,7 +166,7 @@ def select(events: Events, chosen: Int64) -> Events:
 def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
     """Returns a column in its type, and what it expects. Values that do not fit become absent."""
     if column in DATA:
-        is_nil = matching(values.distinct, rf"(?i)^[<(]?(?:{NIL})[>)]?$")
+        is_nil = matching(values.distinct, NIL)
         return with_strings(values, pc.if_else(is_nil, NULL, values.distinct)) if is_nil.any() else values, "a value"
     if column in AS_WRITTEN:
         return values.only(np.append(are_vectors(values.distinct), False)[values.codes]), "a vector clock"

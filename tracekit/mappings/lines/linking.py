@@ -8,17 +8,18 @@ from dataclasses import replace
 import numpy as np
 import pyarrow as pa
 
+from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.base.words import clean, listed, shorten
 from tracekit.errors import TracekitError
 from tracekit.formats.values import Values
 from tracekit.mappings.channels import LISTED, MARKER, message_ids
-from tracekit.mappings.lines.names import NAMES, number_of, resolve_names
+from tracekit.mappings.lines.names import NAMES, number_of, pattern_of, resolve_names
 from tracekit.mappings.lines.single_process import doubt_single_process
 from tracekit.mappings.lines.snapshots import RECORD, complete_snapshots
 from tracekit.mappings.lines.vectors import with_processes, with_vectors
 from tracekit.trace.columns import Column, from_arrow
-from tracekit.trace.guesses import in_every_reading
+from tracekit.trace.guesses import PASS, Alternative, Guess, in_every_reading
 from tracekit.trace.join import as_log, first_seqs, has_line_order, without_line_order
 from tracekit.trace.run import UNLINKED
 from tracekit.trace.schema import KINDS, Kind
@@ -49,6 +50,8 @@ def _link(trace: Trace) -> Trace:
     if any(name.startswith("snapshot.") for name in trace.names):
         trace = complete_snapshots(trace, facts["in_flight"])
     trace = as_log(_settle_line_order(trace, has_sections=facts["sections"]))
+    if len(facts["undescribed"]) == 1:
+        trace = _doubt_missing_decisions(trace, facts["undescribed"][0], known)
     return doubt_single_process(trace, facts["compares"], known - active.keys())
 
 
@@ -114,6 +117,24 @@ def _identify_messages(trace: Trace) -> Trace:
         columns.setdefault("snapshot.item", from_arrow(ids.texts()))
     note = Statement(Assumed.READER, f"equal messages of a {per} arrive in the order in which they were sent (assumed)")
     return replace(trace, columns=columns, inferred=(*trace.inferred, note))
+
+
+def _doubt_missing_decisions(trace: Trace, verb: str, processes: Collection[str]) -> Trace:
+    """With one sort of decision, all decisions agree. A process that lacks one may have logged the other sort."""
+    txn = _strings(trace, "commit.txn")
+    decides = _strings(trace, "commit.decision").present
+    decisions = unique(txn.codes[decides].astype(np.int64) * len(trace.processes) + trace.process[decides])
+    deciders = np.bincount(decisions // max(len(trace.processes), 1))
+    patterns = set(map(pattern_of, trace.processes))
+    expected = sum(pattern_of(name) in patterns for name in processes)
+    lacking = np.flatnonzero((deciders > 0) & (deciders < expected))
+    if not len(lacking):
+        return trace
+    advice = f"describe such a line, with a question mark if the logs may have none: => {verb}?"
+    evidence = f"no template says `{verb}`, and some process has no decision on {shorten(txn.labels[lacking[0]], 40)}"
+    other = Alternative(f"it {verb}", evidence, advice, reverses=(PASS,), fields=("commit.decision",))
+    guess = Guess(Assumed.READER, f"no process {verb}", "assumed", advice, [other])
+    return replace(trace, inferred=(*trace.inferred, guess))
 
 
 def _settle_line_order(trace: Trace, *, has_sections: bool) -> Trace:

@@ -94,6 +94,7 @@ def _declare(events: Events, description: Description, guesses: Guesses, number:
         "compares": sorted(
             {_origin_of_process(description, *event) for event in description.events if event[1].verb.compares}
         ),
+        "undescribed": [verb for verb in ("committed", "aborted") if not (description.has(verb) or mapping.drafted)],
         "sections": "process" in description.of_headers,
     }
     run = mapping.run

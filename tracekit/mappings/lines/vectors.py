@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import permutations
 
 import numpy as np
 import pyarrow as pa
@@ -15,7 +16,7 @@ from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import TracekitError
 from tracekit.formats.vector_clocks import parse_clock
-from tracekit.mappings.lines.names import in_natural_order, number_of, resolve_names
+from tracekit.mappings.lines.names import in_natural_order, number_of, pattern_of, resolve_names
 from tracekit.trace.columns import Column, ListColumn, from_arrow, matching
 from tracekit.trace.trace import Trace
 from tracekit.trace.vectors import VECTORS, as_matrix
@@ -24,6 +25,7 @@ AS_WRITTEN = {column: f"tracekit.written.{column}" for column in VECTORS}
 """The columns that hold the clocks as strings until the run is linked."""
 PLAIN_LIST = r"^[\[(<{ ]*\d{1,18}(?:[,;| \t]+\d{1,18})*[,;\])>} ]*$"
 SAMPLE = 10_000
+MAX_REORDERED = 5
 
 
 def are_vectors(texts: pa.Array) -> Bool:
@@ -111,7 +113,7 @@ def _name_components(trace: Trace, clocks: ListColumn, width: int, mentioned: Co
     """The components follow the processes' names. If there are more, the number in a name is its position."""
     owners = _owners(trace, clocks)
     if len(owners) >= width:
-        return owners
+        return _order_by_ticks(trace, clocks, owners)
     if len(everyone := {*trace.processes, *mentioned}) == width:
         return in_natural_order(everyone)
     numbers = {number_of(name): name for name in owners}
@@ -122,6 +124,15 @@ def _name_components(trace: Trace, clocks: ListColumn, width: int, mentioned: Co
     if not possible:
         raise _unknown_components(trace, owners, width)
     return max(possible, key=lambda components: _count_ticks(trace, clocks, components))
+
+
+def _order_by_ticks(trace: Trace, clocks: ListColumn, owners: list[str]) -> list[str]:
+    """Names such as "server" and "ann" have no natural order. Takes the first in which every event ticks, if any."""
+    if len(set(map(pattern_of, owners))) == 1 or len(owners) > MAX_REORDERED:
+        return owners
+    events = min(int(np.count_nonzero(clocks.present)), SAMPLE)
+    orders = map(list, permutations(owners))
+    return next((order for order in orders if _count_ticks(trace, clocks, order) == events), owners)
 
 
 def _count_ticks(trace: Trace, clocks: ListColumn, components: list[str]) -> int:

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Sequence
+
 from tracekit.analysis.blame import causes_first
 from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base import shell
 from tracekit.base.words import clean, count, wrapped
+from tracekit.report.accounts import describe_accounts
 from tracekit.report.ci.outcome import CheckedRun, Outcome, Status
 from tracekit.report.finding import Style
 from tracekit.report.headline import caveats
@@ -19,7 +23,8 @@ SUMMARY_CASES = 30
 def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width: int) -> str:
     """Describes one of `among` runs. Known violations are only named, so that new ones stand out."""
     if run.status is Status.HOLDS and among > FEW_RUNS and not verbose:
-        return _labelled(run.status, f"{run.name}   {caveats(run.result)}".rstrip(), style)
+        number = "".join(re.findall(r"#\d+$", run.result.trace.path)) if "#" not in run.name else ""
+        return _labelled(run.status, f"{run.name}{number}   {caveats(run.result)}".rstrip(), style)
     known = run.status is Status.ACCEPTED and not verbose
     blocks = [f"\n== {run.name}"] if among > 1 else [run.name] if known else []
     if not known:
@@ -32,6 +37,15 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
     return "\n\n".join(blocks) + "\n" * (among > FEW_RUNS)
 
 
+def _describe_reading(runs: Sequence[CheckedRun]) -> list[str]:
+    """Runs that hold get one line each, but a pass is worth only as much as the templates behind it."""
+    accounts = {
+        (frozenset(run.files), one): one for run in runs for one in run.result.trace.accounts if one.is_described
+    }
+    lines = describe_accounts(list(accounts.values()), most=1)
+    return [f"{'' if number else 'READ':<{LABEL}}{clean(line)}" for number, line in enumerate(lines)]
+
+
 def summarize(outcome: Outcome, style: Style, verbose: bool, width: int, report: str | None, seconds: float) -> str:
     """The end of the log, where people look first: what failed and where, and what to do next.
 
@@ -41,6 +55,8 @@ def summarize(outcome: Outcome, style: Style, verbose: bool, width: int, report:
     cases = [c for c in outcome.findings if c.status is Status.GONE or (several and c.status.exit_code)]
     cases = [case for case in cases if case.check != NOT_CHECKED]
     lines = ["", "== Summary", ""] if several else [""]
+    if outcome.statuses.total() > FEW_RUNS and not verbose:
+        lines += _describe_reading(outcome.runs)
     for case in cases[:SUMMARY_CASES]:
         lines.append(_labelled(case.status, f"{case.place}   {case.check}", style))
         lines += [" " * LABEL + line for line in wrapped(case.summary, width - LABEL)]
