@@ -45,7 +45,8 @@ class Columns:
         for row, text in enumerate(texts):
             names = _cells(text, text)
             is_named = sum(map(bool, names)) > 1 and all(map(COLUMN_NAME.fullmatch, names))
-            if is_named and all(len(_cells(below, text)) == len(names) for below in texts[row + 1 : row + 2]):
+            widths = [len(_cells(below, text)) for below in texts[row + 1 : row + 4]] if is_named else []
+            if is_named and (len(names) in widths or not widths):
                 return row
         return None
 

@@ -21,7 +21,7 @@ from tracekit.mappings.descriptions.language import Line
 from tracekit.mappings.descriptions.verbs import IGNORE
 from tracekit.mappings.lines.expressions import Expressions, compile_line, fixed_words
 from tracekit.mappings.lines.log import Log, with_strings
-from tracekit.trace.columns import matching
+from tracekit.trace.columns import matching, numbers_of
 
 _WRAPPING = np.isin(np.arange(256), list(b"\"' \t"))
 
@@ -74,16 +74,26 @@ class Matcher:
         """Returns the free rows that nearly match, and among them the matches with a word in place of a number."""
         is_near = np.zeros(len(self.log), np.bool_)
         mistyped = []
+        unusual, normalized = self._normalize_free_rows()
         for line, expressions in self.compiled:
             if line.has(IGNORE):
                 continue
             rows, texts = self._search(line, expressions.near)
             is_near[rows] = True
+            if len(unusual):
+                is_near[unusual[expressions.near.found_in(normalized)]] = True
             if len(rows):
                 fits = expressions.untyped.found_in(texts)
                 _, *groups, behind = expressions.untyped.extract(texts.filter(fits)).flatten()
                 mistyped.append(Matches(line, rows[fits], _as_values(line, groups), behind, rows[:0]))
         return is_near, mistyped
+
+    def _normalize_free_rows(self) -> tuple[Int64, pa.Array]:
+        """Returns the free rows that are not ASCII, and their texts without wide forms and invisible characters."""
+        rows = np.flatnonzero(self.is_free)
+        if len(rows):
+            rows = rows[~numbers_of(pc.string_is_ascii(self.log.texts))[rows]]
+        return rows, pc.replace_substring_regex(pc.utf8_normalize(self.log.texts_at(rows), "NFKC"), r"\p{Cf}", "")
 
     def _match(self, line: Line, expressions: Expressions) -> Matches:
         rows, texts = self._search(line, expressions.found)
