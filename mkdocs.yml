@@ -32,6 +32,7 @@ nav:
       - getting-started/output.md
       - getting-started/report.md
   - Guides:
+      - guides/lines.md
       - guides/log-formats.md
       - guides/what-to-log.md
       - guides/recording.md
