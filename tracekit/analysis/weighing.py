@@ -180,7 +180,8 @@ def _suggest_complete(results: list[CheckResult], execution: Execution, judge: J
         return results
     complete = Execution(execution.trace.declaring(True, None), execution.options)
     settled = {result.check for result in judge(complete, names) if result.verdict in DECIDED}
-    step = "--complete, if the files contain every event of the run"
+    coverage = "templates describe" if execution.trace.run.is_described else "files contain"
+    step = f"--complete, if the {coverage} every event of the run"
     return [replace(result, tried=(step,)) if result.check in settled else result for result in results]
 
 

@@ -196,6 +196,8 @@ def _undecided_line(result: RunResult, width: int) -> str:
     """
     if any(account.is_described for account in result.trace.accounts):
         checked = [check.check for check in result.required if check.verdict is not Verdict.NOT_APPLICABLE]
+        if not checked:
+            return _labelled_block("NOT CHECKED", [one for one in result.not_checked if "(describe " in one], width)
         return _labelled_block("CHECKED", [", ".join(checked)], width) if len(checked) > 1 else ""
     names = undecided(result)
     families = ", ".join(dict.fromkeys(name.partition(".")[0] for name in names))

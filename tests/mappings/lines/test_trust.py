@@ -107,6 +107,26 @@ def test_a_command_that_is_cut_short_blocks_a_pass():
     assert verdict("a applies 1 set x=1 / b applies 1 set x=1", line) == HOLDS
 
 
+@pytest.mark.parametrize(("names", "expected"), [(("0-run7", "1-run7"), VIOLATED), (("ann", "bob"), UNKNOWN)])
+def test_peers_that_name_no_process_do_not_hide_a_wrong_clock(names, expected):
+    logs = dict(zip(names, ("tick 1 / tick 2 / to 1 at 3", "got at 1 / tick 2"), strict=True))
+    lines = ("tick {lamport} => event", "to {peer} at {lamport} => send", "got at {lamport} => receive")
+    assert verdict(logs, *lines, options="--complete") == expected
+
+
+def test_transactions_without_ids_can_be_counted():
+    logs = dict.fromkeys(("a.log", "b.log"), "begin / commit / begin / abort")
+    lines = ("commit => committed", "abort => aborted")
+    assert "there is one transaction" in analyze(logs, *lines)[1]
+    assert verdict(logs, "begin => header txn={#}", *lines) == HOLDS
+
+
+def test_a_description_that_checks_nothing_names_the_missing_verbs():
+    code, output = analyze("a saves / b saves", "{process} saves => record")
+    assert code == UNKNOWN
+    assert "`send-marker`" in output
+
+
 def test_one_sort_of_decision_passes_only_if_everyone_has_it():
     line = "{process} commits {txn} => committed"
     assert verdict("a commits t1 / b commits t1", line) == HOLDS

@@ -47,6 +47,8 @@ def _link(trace: Trace) -> Trace:
     trace = with_processes(trace, [name for name in trace.processes if name in active])
     trace = with_vectors(trace, facts["processes"], {*known, *_strings(trace, "peer").labels})
     trace = _identify_messages(trace)
+    if trace.run.is_described:
+        trace = _doubt_strange_peers(trace, known)
     if any(name.startswith("snapshot.") for name in trace.names):
         trace = complete_snapshots(trace, facts["in_flight"])
     trace = as_log(_settle_line_order(trace, has_sections=facts["sections"]))
@@ -89,6 +91,21 @@ def _refuse_strange_candidates(trace: Trace, processes: Collection[str]) -> None
         help="make that word part of the template's fixed text\n"
         "if it means the voter itself, give such lines their own template: => vote candidate={process}",
     )
+
+
+def _doubt_strange_peers(trace: Trace, processes: Collection[str]) -> Trace:
+    """Without ids, only peers say which sends a receive is compared with. Those that name nobody compare nothing."""
+    if len(processes) < 2 or not trace.columns.keys().isdisjoint(("message", "carried.lamport", "carried.vclock")):
+        return trace
+    for kind in (Kind.SEND, Kind.RECEIVE):
+        peers = _strings(trace, "peer").only(trace.is_kind(kind)).labels
+        if peers and set(peers).isdisjoint(processes):
+            evidence = f'no `peer`, such as "{shorten(peers[0], 40)}", is {shorten(listed(sorted(processes), "or"))}'
+            advice = "spell the peer like its process after the verb, as in peer=node{peer}"
+            other = Alternative("they are those processes", evidence, advice, reverses=(PASS,))
+            guess = Guess(Assumed.READER, "the peers have no logs", "assumed", "write {} in place of {peer}", [other])
+            return replace(trace, inferred=(*trace.inferred, guess))
+    return trace
 
 
 def _identify_messages(trace: Trace) -> Trace:

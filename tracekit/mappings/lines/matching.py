@@ -126,11 +126,18 @@ class Matcher:
         is_found = expression.found_in(texts)
         return rows[is_found], texts if is_found.all() else texts.filter(is_found)
 
+    def _may_hold_match(self, texts: pa.Array) -> bool:
+        """Whether any of the strings has the longest word of a template. That is far cheaper than matching each."""
+        text = bytes_of(texts)[0].tobytes().lower()
+        return any(_longest_word(line).encode() in text for line, _ in self.compiled if line.has_events)
+
     def _is_glued(self, line: Line, expressions: Expressions, groups: Sequence[pa.Array]) -> Bool:
         """Returns which matches share their line with another, as when two processes print at once."""
         before = groups[0]
         behind = groups[-1]
         if not len(before) or line.has(IGNORE) or not (line.placeholders or fixed_words(line)):
+            return np.zeros(len(before), np.bool_)
+        if not line.template.endswith("...}") and not any(map(self._may_hold_match, (before, behind))):
             return np.zeros(len(before), np.bool_)
         # A template without words would be found in almost any text.
         others = [found.glued.text for other, found in self.compiled if other.has_events and fixed_words(other)]
@@ -145,9 +152,13 @@ class Matcher:
         return is_second | _any_in([*own, *others], behind)
 
 
+def _longest_word(line: Line) -> str:
+    return max(filter(str.isascii, fixed_words(line)), key=len, default="")
+
+
 def _find_candidates(log: Log, lines: Sequence[Line]) -> Bool:
     """Returns the rows with the longest word of some template. If most lines are chatter, that saves many passes."""
-    words = [max(filter(str.isascii, fixed_words(line)), key=len, default="") for line in lines]
+    words = list(map(_longest_word, lines))
     if len(log) > SLICE and all(words) and all(line.height == 1 for line in lines):
         expression = Expression(f"(?i){'|'.join(words)}", ())
         if expression.found_in(log.texts_at(sample(np.arange(len(log))))).mean() < 0.5:

@@ -29,8 +29,8 @@ def in_natural_order(names: Collection[str]) -> list[str]:
 def resolve_names(names: Collection[str], processes: Collection[str]) -> dict[str, str]:
     """Returns the process for each name that is another spelling of exactly one."""
     by_number = defaultdict(list)
-    for process in processes:
-        by_number[number_of(process)].append(process)
+    for process, number in _identifying_numbers(processes, set(map(number_of, names))).items():
+        by_number[number].append(process)
     resolved = {}
     for name in set(names).difference(processes):
         fitting = [process for process in by_number[number_of(name)] if _may_mean(name, process)]
@@ -39,6 +39,20 @@ def resolve_names(names: Collection[str], processes: Collection[str]) -> dict[st
     # a1 and b1 cannot both be process 1.
     rivals = Counter(process for name, process in resolved.items() if not name.isdecimal())
     return {name: process for name, process in resolved.items() if name.isdecimal() or rivals[process] == 1}
+
+
+def _identifying_numbers(processes: Collection[str], wanted: set[int | None]) -> dict[str, int | None]:
+    """Returns each process's last number, or an earlier one if that fits more names, as in ``node2_run1``."""
+    numbers = {process: [int(digits) for digits in re.findall(r"[0-9]{1,18}", process)] for process in processes}
+    choices = [{process: number_of(process) for process in processes}]
+    earlier = range(min(map(len, numbers.values()), default=0) - 1)
+    choices += [{process: own[position] for process, own in numbers.items()} for position in earlier]
+
+    def count_fitting(choice: dict[str, int | None]) -> int:
+        uses = Counter(choice.values())
+        return sum(uses[number] == 1 for number in wanted)
+
+    return max(choices, key=count_fitting)
 
 
 def _may_mean(name: str, process: str) -> bool:

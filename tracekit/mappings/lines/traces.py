@@ -59,6 +59,9 @@ def build_run(path: Path, events: Events, translator: Translator, guesses: Guess
         columns["commit.participants"] = (
             columns["process"].only(columns["commit.vote"].present).map(lambda name: [name])
         )
+    if "commit.txn" in columns and not any("commit.txn" in description.evidence_of(*own) for own in description.events):
+        evidence = "no `txn` is given; a line that starts each one can count them: => header txn={#}"
+        guesses.made.append(Guess(Assumed.READER, "there is one transaction", evidence, "txn=1"))
     guesses.mapping = replace(guesses.mapping, run=run, processes=())
     reader = ColumnReader(Table(log.numbers, log.texts, {}), Rejects(log.name), guesses)
     trace = build_trace(path, guesses, reader, replace(events, columns=columns))
