@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from functools import cache
 
+from tracekit.base import shell
 from tracekit.history.models import MODELS
 from tracekit.vocabulary import find_vocabulary, verbs, vocabularies
 from tracekit.vocabulary.verbs import WHOLE_CALL, Evidence, Verb
@@ -65,7 +66,8 @@ def describe_other_rules(claims: Collection[str], checks: Collection[str]) -> It
             yield f"{check} (describe `{'` and `'.join(words)}`)"
     for family in sorted(families):
         if any(check.startswith(f"{family}.") and check not in evidence for check in checks):
-            yield f"the other {family} rules (they need --check, or the full names in `tracekit explain {family}`)"
+            page = shell.command("explain", family)
+            yield f"the other {family} rules (they need --check, or the full names in `{page}`)"
 
 
 def describe_verbs() -> str:
