@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from tests.examples import recording
-from tests.manual import commands
+from tests.manual import BLOCK, commands
 from tracekit import CheckResult, Trace, analyze
 from tracekit.cli.main import main
 
@@ -31,9 +31,12 @@ def command(line: str) -> object:
 
 
 def run_page(name: str) -> str:
-    """Runs the commands of a page in this process, and returns the page."""
+    """Saves the files of a page, runs its commands in this process, and returns the page."""
     page = (DOCS.parent / name).read_text()
     assert commands(page)
+    for _, title, contents in BLOCK.findall(page):
+        if title:
+            Path(title).write_text(contents)
     for step in commands(page):
         assert step.accepts(command(step.line.removeprefix("tracekit "))), step.line
     return page
