@@ -15,7 +15,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.analysis.blame import causes_first
-from tracekit.analysis.causes import explained, with_server_events
+from tracekit.analysis.causes import with_server_events
 from tracekit.analysis.result import RunResult
 from tracekit.base import shell
 from tracekit.base.statements import code_of, facts_of
@@ -36,6 +36,7 @@ from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
+from tracekit.report.html.violations import list_more_violations
 from tracekit.report.measurements import measured
 from tracekit.results import CheckResult, Step, Verdict
 from tracekit.trace.guesses import guesses_among
@@ -48,8 +49,6 @@ MIN_EVENT_SIZE, AMPLE_EVENT_SIZE = 8, 24
 MIN_EVENTS = 2_000
 """A page holds at least this many events, whatever its size limit."""
 MAX_PROCESSES = 40
-LISTED, SMALL_RUN, BUDGET_S = 100, 20_000, 2.0
-"""Limits for listing more violations of a required check: how many, in runs of up to what size, and in what time."""
 REQUESTS = {"request.failures": "first failed request", "request.time": "slowest request"}
 EVENT = re.compile(r"(?<![^\s(])([^\s(]+:\d+)\b")
 ORDER = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS, Verdict.NOT_APPLICABLE)
@@ -79,7 +78,7 @@ class Report:
     @cached_property
     def checks(self) -> list[CheckResult]:
         """The results of the checks, with as many violations as the page lists."""
-        return [self._list_more_violations(check) for check in self.result.checks]
+        return [list_more_violations(check, self.execution) for check in self.result.checks]
 
     @cached_property
     def drawn(self) -> Execution:
@@ -100,22 +99,6 @@ class Report:
             ]
             articles += listed or [Article(f"{self.prefix}{check.check}", check, about)]
         return articles
-
-    def _list_more_violations(self, check: CheckResult) -> CheckResult:
-        """Reruns the check to describe more violations, if that is cheap. A user's monitor is never run twice."""
-        trace, options, listed = self.execution.trace, self.execution.options, len(check.violations)
-        cut_short = 0 < options.listed == listed < min(check.violations_total, LISTED)
-        if not (cut_short and check.required and check.check in checks() and len(trace) <= SMALL_RUN):
-            return check
-        options = replace(options, listed=LISTED, budget_s=min(options.budget_s, BUDGET_S))
-        again = checks()[check.check].run(Execution(trace, options), options)
-        known = [violation.events for violation in check.violations]
-        more = [one for one in again.violations if one.events not in known]
-        if again.violations_total != check.violations_total or len(again.violations) - len(more) != listed:
-            return check
-        broken = check.violations[0].broken_assumption  # It is the same for all violations of a check.
-        added = replace(check, violations=tuple(replace(one, broken_assumption=broken) for one in more))
-        return replace(check, violations=(*check.violations, *explained(added, self.execution).violations))
 
     def having(self, verdict: str, required: bool = True) -> list[Article]:
         """The first article of each check that has this verdict."""

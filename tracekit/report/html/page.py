@@ -25,13 +25,14 @@ from tracekit.inputs.paths import relative
 from tracekit.report.divergence import Divergence
 from tracekit.report.html.data import SIZE, Report
 from tracekit.report.html.packing import compress, visible
-from tracekit.report.html.scripts import page_script, static
+from tracekit.report.html.scripts import STYLE, page_script, page_style, static
 from tracekit.report.measurements import extent
 from tracekit.trace.output import unwritable, write_whole
 
 Runs = Sequence[tuple[RunResult, Execution]]
 PathLike = os.PathLike[str] | str
-STYLE, SCRIPT, PLOTLY = "style.css", "report.js", "plotly.js"
+SCRIPT = "report.js"
+PLOTLY = "plotly.js"
 NANOSECONDS = re.compile(r",?[ _]ns(?![a-z])")
 DATA = "<!--data-->"
 """A placeholder for the data, whose size limit depends on the rest of the page. Escaped text cannot contain it."""
@@ -75,7 +76,7 @@ def write_report(
             Path(assets).mkdir(parents=True, exist_ok=True)
         except OSError as error:
             raise unwritable("the report's assets", assets, error) from None
-        for name, content in ((STYLE, static(STYLE)), (SCRIPT, page_script()), (PLOTLY, static(f"vendor/{PLOTLY}"))):
+        for name, content in ((STYLE, page_style()), (SCRIPT, page_script()), (PLOTLY, static(f"vendor/{PLOTLY}"))):
             write_whole(Path(assets, name), methodcaller("write", content.encode()), "the report's assets")
     write_whole(target, lambda file: file.write(text), "the report")
 
@@ -110,7 +111,7 @@ def page(reports: Sequence[Report], size: int = SIZE, assets: str | None = None,
         reports=reports,
         policy=Markup(f"default-src 'none'; {allowed}; base-uri 'none'; form-action 'none'"),
         assets=assets,
-        style=Markup(static(STYLE)),
+        style=Markup(page_style()),
         script=Markup(script),
         plotly=packed,
         data=Markup(DATA),
@@ -122,6 +123,7 @@ def page(reports: Sequence[Report], size: int = SIZE, assets: str | None = None,
 @cache
 def _template() -> jinja2.Template:
     environment = jinja2.Environment(
+        loader=jinja2.FunctionLoader(static),
         autoescape=True, trim_blocks=True, lstrip_blocks=True, undefined=jinja2.StrictUndefined,
         finalize=lambda value: value if isinstance(value, Markup) else visible(value),
     )  # fmt: skip
@@ -129,7 +131,7 @@ def _template() -> jinja2.Template:
         "paragraphs": _paragraphs, "code_spans": _code_spans, "fact": _format_fact, "heading": _heading,
         "without_finding": _without_finding, "extent": extent, "sentence": as_sentence,
     }  # fmt: skip
-    return environment.from_string(static("page.html"))
+    return environment.get_template("page.html")
 
 
 @cache

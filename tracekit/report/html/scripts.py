@@ -9,6 +9,7 @@ from posixpath import dirname, join, normpath
 
 IMPORT = re.compile(r'^import (\{[^}]*\}) from "(\.[\w./-]+)\.js";\n', re.MULTILINE)
 EXPORT = re.compile(r"^export (?=(?:async )?(?:function\*?|class|const) (\w+))", re.MULTILINE)
+STYLE = "style.css"
 FAMILIES = "families"
 """The folder of the families' pictures. Each file exports ``draw(moment, data)`` and is discovered automatically."""
 
@@ -17,6 +18,14 @@ FAMILIES = "families"
 def static(name: str) -> str:
     """Reads one of the page's static files."""
     return resources.files(__package__).joinpath("static", name).read_text(encoding="utf-8")
+
+
+@cache
+def page_style() -> str:
+    """The complete style sheet: ``style.css``, then those of single components."""
+    files = resources.files(__package__).joinpath("static").iterdir()
+    components = sorted(file.name for file in files if file.name.endswith(".css") and file.name != STYLE)
+    return "\n".join(map(static, (STYLE, *components)))
 
 
 @cache
