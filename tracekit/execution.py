@@ -7,7 +7,7 @@ import weakref
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -61,6 +61,7 @@ class Options:
     causality: what orders operations for the causal checks: ``sessions``, ``messages`` or ``both``.
     monitors: your own rules and specifications (`tracekit.monitors`), as objects, ``file.py`` or ``file.py:NAME``.
     listed: how many violations of a check are described. All of them are counted.
+    list_repeats: whether to also describe further violations of one key, or of one isolation anomaly.
     """
 
     model: str | Model | None = None
@@ -71,6 +72,7 @@ class Options:
     causality: str = "sessions"
     monitors: tuple[object, ...] = ()
     listed: int = 20
+    list_repeats: bool = field(default=False, kw_only=True)
 
 
 def _with_options_of(excerpt: Mark, options: Options) -> Options:

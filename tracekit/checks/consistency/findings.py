@@ -36,11 +36,13 @@ class Broken:
     breaks: the operation whose completion reveals the violation.
     describe: builds the witness within a budget.
     count: the number of violations on this key.
+    describe_each: yields a witness for each of them, if there may be several.
     """
 
     breaks: int
     describe: Callable[[Budget], Violation]
     count: int = 1
+    describe_each: Callable[[Budget], Iterable[Violation]] | None = None
 
 
 @immutable

@@ -22,7 +22,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, inverse_permutation, isin, order_by
+from tracekit.base.arrays import Bool, Int64, difference, inverse_permutation, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.isolation.graph import Decision, Graph, likely_order
 from tracekit.checks.isolation.relations import NONE, Edges, Kind, edges
@@ -68,10 +68,16 @@ def kind_of(versions: Versions, cycle: Edges) -> str:
     return "G2" if has_phantom(versions, cycle) else "G2-item"
 
 
-def shortest(versions: Versions, decision: Decision, reported: Int64) -> list[Cycle]:
-    """The cycle of each kind with the fewest dependencies. reported: reads already reported as a named anomaly."""
+def shortest(versions: Versions, decision: Decision, reported: Int64, within: Bool | None = None) -> list[Cycle]:
+    """The cycle of each kind with the fewest dependencies.
+
+    reported: reads already reported as a named anomaly.
+    within: the edges of one strongly connected component, if only that is to be searched.
+    """
     txns, graph, best = versions.txns, decision.graph, dict[str, tuple[tuple[int, ...], Int64]]()
     cyclic = (graph.scc_of_edge != NONE)[: len(graph.edges)]
+    if within is not None:
+        cyclic &= within
     cyclic &= (graph.edges.kind != Kind.RW) | ~isin(graph.edges.at, reported)
     cyclic[decision.inferred :] &= ~isin(graph.edges.via[decision.inferred :], reported)
     place = np.append(inverse_permutation(likely_order(txns)), np.zeros(graph.nodes.time_nodes, np.int64))
@@ -89,6 +95,20 @@ def shortest(versions: Versions, decision: Decision, reported: Int64) -> list[Cy
     kinds = sorted(best, key=lambda kind: (best[kind][0][0], KINDS.index(kind)))
     cycles = [_justify(txns, decision, best[kind][1]) for kind in kinds]
     return [cycle for k, cycle in enumerate(cycles) if not any(_repeats(cycle, graver) for graver in cycles[:k])]
+
+
+def in_other_components(versions: Versions, decision: Decision, reported: Int64, shown: list[Cycle]) -> Iterator[Cycle]:
+    """Yields a cycle of each strongly connected component that has none of the shown ones."""
+    edges = decision.graph.edges
+    component = decision.graph.scc_of_edge[: len(edges)]
+    is_covered = component == NONE
+    for cycle in shown:
+        is_covered |= isin(edges.tail, cycle.edges.tail) & isin(edges.head, cycle.edges.head)
+    for other in difference(component, component[is_covered]):
+        if decision.graph.budget.left <= 0:
+            return
+        decision.graph.budget.take(len(edges))
+        yield from shortest(versions, decision, reported, component == other)[:1]
 
 
 def _repeats(cycle: Cycle, other: Cycle) -> bool:

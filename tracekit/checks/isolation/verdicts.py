@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
+from itertools import chain, islice
 from typing import Any
 
 import numpy as np
@@ -35,11 +37,12 @@ def judge(execution: Execution, level: Level, options: Options) -> CheckResult:
     reads = _constrained_reads(versions, level)
     anomalies = _anomalies(versions, reads, level)
     decision = _decide(versions, reads, level, budget, search=not anomalies)
-    violations, total = _violations(versions, anomalies, decision)
+    most = options.listed if options.list_repeats else 0
+    violations, total = _violations(versions, anomalies, decision, most)
     if decision.order is None and anomalies.keys() & UNWRITTEN and execution.derive(doubts_of).missing:
         # A read of what an unrecorded transaction wrote must not hide the cycles through it.
         certain = {name: group for name, group in anomalies.items() if name not in UNWRITTEN}
-        violations, total = _violations(versions, certain, decision) if versions.distinct else (violations, total)
+        violations, total = _violations(versions, certain, decision, most) if versions.distinct else (violations, total)
     reasons = () if total else (*txns.reasons, *(txns.why_no_session_order if level.sessions else ()), decision.reason)
     timed = [execution.operations.real_time.text] if level.real_time else []
     if not total and not any(reasons):
@@ -135,20 +138,36 @@ def _decide(versions: Versions, reads: Reads, level: Level, budget: Budget, sear
     return strong.decide(versions, reads, graph, order)
 
 
-def _violations(versions: Versions, anomalies: dict[str, Anomalies], decision: Decision) -> tuple[list[Violation], int]:
-    """The first violation of each name, and the total. Cycles that share transactions count once per kind."""
+def _violations(
+    versions: Versions, anomalies: dict[str, Anomalies], decision: Decision, most: int
+) -> tuple[list[Violation], int]:
+    """The first violation of each name, and the total. Cycles that share transactions count once per kind.
+
+    most: further violations of the same names are added, up to this many in all.
+    """
     txns, total = versions.txns, sum(map(len, anomalies.values()))
     first = {name: group[np.argmin(group.at)] for name, group in anomalies.items()}
     violations = [explanation.of_steps(txns, name, int(one.at), int(one.other)) for name, one in first.items()]
     if decision.conflict is not None:
         return [explanation.of_conflict(txns, decision.conflict)], 1
+    repeats = _describe_repeats(versions, anomalies)
     if decision.order is None:
         reported = np.concatenate([[NONE], *(np.append(group.at, group.other) for group in anomalies.values())])
         shown = cycles.shortest(versions, decision, reported[reported != NONE])
         violations += [explanation.of_cycle(versions, cycle, decision.by_visibility) for cycle in shown]
         components = decision.graph.scc_of_edge
         total = max(total + len(shown), len(unique(components[components != NONE])))
+        others = cycles.in_other_components(versions, decision, reported[reported != NONE], shown)
+        repeats = chain(repeats, (explanation.of_cycle(versions, cycle, decision.by_visibility) for cycle in others))
+    violations += islice(repeats, max(min(most, total) - len(violations), 0))
     return violations, total
+
+
+def _describe_repeats(versions: Versions, anomalies: dict[str, Anomalies]) -> Iterator[Violation]:
+    """Yields the anomalies of each name after its first."""
+    for name, group in anomalies.items():
+        for entry in np.argsort(group.at, kind="stable")[1:]:
+            yield explanation.of_steps(versions.txns, name, int(group.at[entry]), int(group.other[entry]))
 
 
 def _certificate(versions: Versions, decision: Decision) -> dict[str, Any] | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from itertools import islice
 from typing import Any
 
 import numpy as np
@@ -15,7 +16,7 @@ from tracekit.base.words import count, duration, listed
 from tracekit.checks.consistency.client_check import client_check
 from tracekit.checks.consistency.durability import converging
 from tracekit.checks.consistency.examined import FINER_TIMES, why_no_real_time, why_no_response
-from tracekit.checks.consistency.findings import MAX_CERTIFIED, Findings, Undecided
+from tracekit.checks.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
 from tracekit.checks.consistency.history import GIVE_SKEW, History, from_several_logs, history_of
 from tracekit.checks.consistency.linearizability import readings, responses_only, skewed
 from tracekit.checks.consistency.linearizability.picture import operations_around
@@ -236,25 +237,56 @@ def _why_not_by_revisions(subhistories: Subhistories, findings: Findings) -> lis
 
 
 def _violations(judgement: Judgement, findings: Findings, skew: int | None, options: Options) -> tuple[Violation, ...]:
-    """One violation for each broken key, earliest first."""
-    operations, witness_budget = (
-        judgement.subhistories.history.operations,
-        Budget(min(WITNESS_BUDGET_S, options.budget_s)),
-    )
-    violations = list[Violation]()
-    for key, broken in sorted(findings.broken.items(), key=lambda item: (operations.end[item[1].breaks], item[0]))[
-        : options.listed
-    ]:
-        violation = broken.describe(witness_budget)
+    """One violation for each broken key, earliest first. The keys' other violations follow if they are asked for."""
+    operations = judgement.subhistories.history.operations
+    witness_budget = Budget(min(WITNESS_BUDGET_S, options.budget_s))
+    keys = sorted(findings.broken, key=lambda key: (operations.end[findings.broken[key].breaks], key))
+    firsts: dict[int, Violation] = {}
+    for key in keys[: options.listed]:
+        violation = findings.broken[key].describe(witness_budget)
         gap = {} if skew is None else skewed.find_excusing_skew(judgement.at(key), key, skew, witness_budget)
         picture = None
-        if len(violations) < MAX_PICTURES:
-            # Do not use `breaks`, which may be later than the operation that the witness blames.
-            row = judgement.subhistories.history.execution.trace.find(violation.events[-1].event)
-            culprit = int(np.argmax((operations.completion == row) | (operations.row == row)))
-            picture = operations_around(judgement.at(key), key, culprit, Budget(PICTURE_BUDGET_S))
-        violations.append(replace(violation, facts={**violation.facts, **gap}, moment=picture))
-    return tuple(violations)
+        if len(firsts) < MAX_PICTURES:
+            picture = _draw(judgement.at(key), key, violation, Budget(PICTURE_BUDGET_S))
+        firsts[key] = replace(violation, facts={**violation.facts, **gap}, moment=picture)
+    repeats = _list_repeats(judgement, findings, firsts, options.listed - len(firsts)) if options.list_repeats else []
+    return (*firsts.values(), *repeats)
+
+
+def _list_repeats(judgement: Judgement, findings: Findings, firsts: dict[int, Violation], most: int) -> list[Violation]:
+    """The violations that are counted besides the first of each key, earliest first."""
+    history = judgement.subhistories.history
+    witness_budget = Budget(WITNESS_BUDGET_S)
+    picture_budget = Budget(PICTURE_BUDGET_S)
+    repeats: list[Violation] = []
+    for key, first in firsts.items():
+        for violation in _describe_others(findings.broken[key], first, most - len(repeats), witness_budget):
+            picture = _draw(judgement.at(key), key, violation, picture_budget) if picture_budget.left > 0 else None
+            repeats.append(replace(violation, moment=picture))
+    return sorted(repeats, key=lambda violation: history.operations.end[_find_culprit(history, violation)])
+
+
+def _describe_others(broken: Broken, first: Violation, most: int, budget: Budget) -> list[Violation]:
+    """A key's violations without the one that `first` stands for, which is the one most like it."""
+    if broken.describe_each is None or broken.count == 1 or not most:
+        return []
+    violations = list(islice(broken.describe_each(budget), most + 1))
+
+    def likeness(other: Violation) -> tuple[bool, int]:
+        return other.culprit == first.culprit, len({*other.events} & {*first.events})
+
+    same = max(violations, key=likeness, default=None)
+    return [violation for violation in violations if violation is not same]
+
+
+def _draw(subhistories: Subhistories, key: int, violation: Violation, budget: Budget) -> dict[str, Any] | None:
+    return operations_around(subhistories, key, _find_culprit(subhistories.history, violation), budget)
+
+
+def _find_culprit(history: History, violation: Violation) -> int:
+    """The operation that a witness blames. `Broken.breaks` may be a later one."""
+    row = history.execution.trace.find(violation.events[-1].event)
+    return int(np.argmax((history.operations.completion == row) | (history.operations.row == row)))
 
 
 def _why_undecided(subhistories: Subhistories, key: int, left: Undecided) -> Statement:

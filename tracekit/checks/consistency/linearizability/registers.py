@@ -24,6 +24,7 @@ In both cases the culprit is the read whose response first makes the history non
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
 
@@ -180,7 +181,12 @@ def _by_zones(subhistories: Subhistories) -> Findings:
     breaks[clashes] = zones.last[np.where(zones.high[one] >= zones.high[two], one, two)]
     breaks[key[zones.wrong[::-1]]] = zones.wrong[::-1]
     broken = {
-        k: Broken(int(a.operation[breaks[k]]), partial(_find_stale_read_of_key, subhistories, k), int(zones.count[k]))
+        k: Broken(
+            int(a.operation[breaks[k]]),
+            partial(_find_stale_read_of_key, subhistories, k),
+            int(zones.count[k]),
+            partial(_describe_each, subhistories, k),
+        )
         for k in np.flatnonzero(zones.count).tolist()
     }
     if broken or not keeps_orders(subhistories):
@@ -222,6 +228,30 @@ def _has_order(subhistories: Subhistories, skew: int) -> bool:
 
 def _find_stale_read_of_key(subhistories: Subhistories, key: int, budget: Budget) -> Violation:
     return _find_stale_read(single_key(subhistories, key), 0, budget)
+
+
+def _describe_each(subhistories: Subhistories, key: int, budget: Budget) -> Iterator[Violation]:
+    """Yields a violation for each wrong read and each conflicting value that the zones of a key count."""
+    part = single_key(subhistories, key)
+    zones = _zones_of(part)
+    for read in zones.wrong:
+        yield part.history.unwritten(int(part.actions.operation[read]))
+    for pair in _conflicting_pairs(zones):
+        # With unique values, the operations of two conflicting values are a counterexample on their own.
+        violation = _find_stale_read(select_entries(part, isin(zones.clusters.cluster, pair)), 0, budget)
+        if budget.left <= 0:  # Then the search may have stopped short of the culprit.
+            return
+        yield violation
+
+
+def _conflicting_pairs(zones: _Zones) -> Int64:
+    """Shape (k, 2): the clusters of one key that the kernel `conflicts` counts, each after its rival."""
+    low = zones.low[zones.order]
+    high = zones.high[zones.order]
+    reach = np.maximum.accumulate(np.where(low < high, high, INITIAL_WRITE_TIME))
+    rival = np.searchsorted(reach, reach[:-1])
+    conflicts = (low[1:] < reach[:-1]) & (low[rival] < high[1:])
+    return np.stack([zones.order[rival], zones.order[1:]], axis=1)[conflicts]
 
 
 def _find_stale_read(subhistories: Subhistories, skew: int, budget: Budget) -> Violation:
