@@ -258,6 +258,11 @@ def signs_in(shape: str) -> set[str]:
     return {field for sign in signs if sign.is_in(sentence) for field in sign.fields}
 
 
+def has_words(text: str, words: str) -> bool:
+    """Whether a text has one of some words, which are written as in a sign."""
+    return _any_of(words).search(_sentence(text)) is not None
+
+
 def fields_with_signs() -> list[str]:
     """Returns the fields that a line's words can point to."""
     return list(dict.fromkeys(field for sign in _signs() for field in sign.fields))

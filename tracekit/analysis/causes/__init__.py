@@ -11,6 +11,13 @@ This runs after the checks, and only if there is a violation. It never changes a
     disturbances.py   the faults, restarts and elections in between
     common.py         what many violations share
     stored.py         a cause as an excerpt keeps it
+
+For drawing a run, with or without a violation:
+
+    drawn.py          adds the servers' events to the run
+    server_logs.py    reads their logs, with written.py for keys and values, and wordings.py for the rest
+    replicas.py       decides what each line proves about a replica's values
+    around.py         the elections and faults near a violation
 """
 
 from __future__ import annotations
@@ -74,17 +81,11 @@ def quote(checks: Sequence[CheckResult], trace: Trace) -> tuple[CheckResult, ...
 
 
 def with_server_events(execution: Execution, checks: Iterable[CheckResult]) -> Execution:
-    """The run to draw: it also has the lines and spans that causes rest on. Do not run checks on it."""
-    causes = [one.cause for check in checks for one in check.violations if one.cause]
-    events = {(event["process"], event["seq"]): event for cause in causes for event in cause.unmapped}
-    if not events:
-        return execution
-    from tracekit.trace.builder import TraceBuilder
-    from tracekit.trace.join import in_sequence
+    """The run to draw: it also has what the servers' searched logs show, and the spans that causes rest on.
 
-    builder, trace = TraceBuilder(), execution.trace
-    for place in sorted(events):
-        builder.add(events[place])
-    both = in_sequence(trace, replace(builder.build(), components=0))
-    rows = {name: getattr(both, name) for name in ("processes", "process", "seq", "kind", "columns", "kept")}
-    return Execution(replace(trace, **rows), execution.options)
+    Do not run checks on it.
+    """
+    from tracekit.analysis.causes.drawn import draw_run
+
+    required_first = sorted(checks, key=lambda check: not check.required)
+    return draw_run(execution, [one for check in required_first for one in check.violations])

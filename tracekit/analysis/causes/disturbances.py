@@ -74,6 +74,15 @@ class Disturbances:
         without_repeats = {one.clause: one for one in disturbances}
         return list(without_repeats.values())[-MAX_NAMED:]
 
+    def list_all(self) -> list[tuple[Disturbance, int | None, bool]]:
+        """Each election, fault and end of a fault, with the row up to which it lasts and whether it is an election."""
+        starts = {one.start for one in self.episodes}
+        listed = [(_fault(one), one.end, False) for one in self.episodes]
+        for one in self.episodes:
+            if one.end is not None and one.end not in starts:
+                listed.append((Disturbance(one.end, _ending(one)), one.end, False))
+        return listed + [(_election(reign), reign.first_row, True) for reign in self.reigns]
+
     def overlaps(self, episode: Episode, since: Int64, until: Int64) -> Bool:
         """Whether a fault was in force at some time between two times, elementwise."""
         assert self.clock is not None, "without a clock there are no episodes"
@@ -83,11 +92,9 @@ class Disturbances:
     def name(self, episode: Episode) -> str:
         """``the partition at 4.2 s``, or ``the pause of n2 at n2:17`` if there are no times."""
         assert self.clock is not None, "without a clock there are no episodes"
-        noun = NOUNS.get(episode.state, episode.state.replace("-", " ")) or "fault"
         since_start = int(self.clock.values[episode.start] - self.clock.values[self.clock.present].min())
         when = duration(since_start) if self.is_timed else self.trace.source(episode.start)
-        whose = f" of {episode.process}" if episode.process else ""
-        return f"the {noun}{whose} at {when or self.trace.event(episode.start)}"
+        return f"{_noun(episode)} at {when or self.trace.event(episode.start)}"
 
     @cached_property
     def reigns(self) -> list[Reign]:
@@ -147,6 +154,17 @@ def _election(reign: Reign) -> Disturbance:
 def _fault(episode: Episode) -> Disturbance:
     down = episode.process if episode.state in OUTAGES else None
     return Disturbance(episode.start, _clause(episode), down)
+
+
+def _ending(episode: Episode) -> str:
+    if episode.process and episode.state in OUTAGES:
+        return f"{episode.process} restarted"
+    return f"{_noun(episode)} ended"
+
+
+def _noun(episode: Episode) -> str:
+    noun = NOUNS.get(episode.state, episode.state.replace("-", " ")) or "fault"
+    return f"the {noun} of {episode.process}" if episode.process else f"the {noun}"
 
 
 def _clause(episode: Episode) -> str:

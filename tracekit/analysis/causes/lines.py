@@ -48,6 +48,7 @@ from tracekit.inputs.server_line import (
     stage_of,
 )
 from tracekit.results import WitnessEvent
+from tracekit.trace.trace import Trace
 
 MILLISECOND, QUARTER_HOUR = 10**6, 900 * 10**9
 MAX_LINE = 4000
@@ -87,7 +88,7 @@ class Lines:
             taken = [found.numbers for found in self.found if found.path == path]
             new = np.flatnonzero(~isin(numbers, np.concatenate([self.files.lines_of_calls(path), *taken])))
             texts = pc.utf8_slice_codeunits(texts.take(new), 0, MAX_LINE)
-            self.found += [_Found(path, numbers[new], texts, _times(texts))] if len(new) else []
+            self.found += [_Found(path, numbers[new], texts, read_times(texts))] if len(new) else []
 
     def serving(self, read: Call, server: str | None) -> Sighting | None:
         """The line with the read's request id, or else the only one that serves its key while it is under way."""
@@ -184,10 +185,7 @@ class Lines:
     def _offset(self, call: Call) -> int:
         """What to add to a written time to put it on the clock of a call. A mapping may have added a zone or a date."""
         own = [self.quoted[place] for place in self._places(call) if place in self.quoted][:1]
-        written = int(_times(pa.array(own))[0]) if own else 0
-        if not written or call.end is None:
-            return 0
-        return (call.end - written + QUARTER_HOUR // 2) // QUARTER_HOUR * QUARTER_HOUR
+        return find_offset(own[0], call.end) if own else 0
 
     # From a line to a sighting
 
@@ -198,17 +196,17 @@ class Lines:
             line, number = found.texts[row].as_py(), int(found.numbers[row])
             header, message = split_header(line)
             stage = stage_of(message, [*filter(None, (call.key, call.text)), *self._servers])
-            if (server := self._speaker(found.path, header, message, stage)) is None:
+            if (server := self.find_speaker(found.path, header, message, stage)) is None:
                 continue
             time = int(found.times[row]) + offset
             is_timed = found.times[row] != 0 and call.end is not None and abs(time - call.end) < MAX_APART_NS
-            lane = server if self.trace.process_code(server) < 0 else f"{server} (log)"
+            lane = name_lane(server, self.trace)
             event = WitnessEvent(f"{lane}:{number}", message, f"{name}:{number}", as_quoted(line))
             one = Sighting(server, stage, event, name, number, time if is_timed else None)
             peer, sent = PEER.search(message), MESSAGE.search(message)
             yield replace(one, message=sent and sent[1], peer=peer and (same_server(peer[1], self._servers) or peer[1]))
 
-    def _speaker(self, path: Path, header: Sequence[str], message: str, stage: Stage) -> str | None:
+    def find_speaker(self, path: Path, header: Sequence[str], message: str, stage: Stage) -> str | None:
         """Who wrote a line: the server whose file it is in, or that it names as its own, or else its file or logger."""
         if own := self._owners.get(path):
             return own
@@ -231,6 +229,19 @@ class Lines:
         }
 
 
+def name_lane(server: str, trace: Trace) -> str:
+    """The process under which a server's lines are drawn. They never join the events that were checked."""
+    return server if trace.process_code(server) < 0 else f"{server} (log)"
+
+
+def find_offset(line: str, time: int | None) -> int:
+    """What to add to written times, given a line and the time of its event."""
+    written = int(read_times(pa.array([line]))[0])
+    if not written or time is None:
+        return 0
+    return (time - written + QUARTER_HOUR // 2) // QUARTER_HOUR * QUARTER_HOUR
+
+
 def _contradicts(line: Sighting, call: Call) -> bool:
     """Whether a line names another key or another value than a call has."""
     text = line.event.text
@@ -239,7 +250,7 @@ def _contradicts(line: Sighting, call: Call) -> bool:
     return bool(call.text and VALUE.search(text) and not re.search(token(call.text), text))
 
 
-def _times(lines: pa.Array) -> Int64:
+def read_times(lines: pa.Array) -> Int64:
     """The times of some lines as they are written, or 0. A time of day alone gets an arbitrary date."""
     lines = pc.replace_substring_regex(lines.cast(pa.string()), r"^(\[?)(\d\d:\d\d:\d\d)", r"\12001-01-01 \2")
     lines = pc.replace_substring_regex(lines, r'^\{.*?"(?:ts|time|timestamp|t|created)": ?(1\d{9,12}\b)', r"\1")

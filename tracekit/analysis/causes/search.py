@@ -29,6 +29,7 @@ def with_causes(
         ((number > 0, not check.required, number, check.position), violation)
         for check in chosen
         for number, violation in enumerate(check.violations)
+        if violation.cause is None
     ]
     violations = [violation for _, violation in sorted(ranked, key=lambda pair: pair[0])[:MAX_CAUSES]]
     misses = [(violation, miss) for violation in violations if (miss := miss_of(violation, execution))]

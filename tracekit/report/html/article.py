@@ -24,6 +24,20 @@ class Article:
     violation: Violation | None = None
     number: int = 1
 
+    def sibling(self, number: int) -> str:
+        """The anchor of another violation of this check. Numbers wrap around."""
+        return f"{self.id.rpartition('/')[0]}/{(number - 1) % len(self.check.violations) + 1}"
+
+    @property
+    def overview(self) -> list[tuple[str, int]]:
+        """For each violation of this check: what happened, and the number of the first one with the same culprit."""
+        first_with: dict[str, int] = {}
+        rows = []
+        for number, violation in enumerate(self.check.violations, 1):
+            first = first_with.setdefault(violation.culprit, number) if violation.culprit else number
+            rows.append((sentences(violation.summary)[0], first))
+        return rows
+
     @property
     def story(self) -> Violation | None:
         """The violation to show, or else the first suspected one."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from tracekit.analysis.causes import explained
@@ -9,22 +10,46 @@ from tracekit.execution import Execution
 from tracekit.registry import checks
 from tracekit.results import CheckResult
 
-LISTED, SMALL_RUN, BUDGET_S = 100, 20_000, 2.0
-"""Limits for listing more violations of a required check: how many, in runs of up to what size, and in what time."""
+LISTED, MAX_ADDED = 100, 200
+"""How many violations of a check are listed, and how many are added for all checks of a run together."""
+MAX_EVENTS = 300_000
+"""How many events are checked again, summed over the checks."""
+BUDGET_S = 2.0
 
 
-def list_more_violations(check: CheckResult, execution: Execution) -> CheckResult:
-    """Reruns the check to describe more violations, if that is cheap. A user's monitor is never run twice."""
-    trace, options, listed = execution.trace, execution.options, len(check.violations)
-    cut_short = 0 < options.listed == listed < min(check.violations_total, LISTED)
-    if not (cut_short and check.required and check.check in checks() and len(trace) <= SMALL_RUN):
-        return check
-    options = replace(options, listed=LISTED, budget_s=min(options.budget_s, BUDGET_S))
-    again = checks()[check.check].run(Execution(trace, options), options)
-    known = [violation.events for violation in check.violations]
-    more = [one for one in again.violations if one.events not in known]
-    if again.violations_total != check.violations_total or len(again.violations) - len(more) != listed:
+def list_violations(results: Sequence[CheckResult], execution: Execution) -> list[CheckResult]:
+    """Reruns checks to describe more of their violations, required checks first. A monitor is never run twice."""
+    trace = execution.trace
+    options = execution.options
+    if not options.listed or trace.outline is not None:
+        return list(results)
+    budget_s = min(options.budget_s, BUDGET_S)
+    again = Execution(trace, replace(options, listed=max(LISTED, options.listed), list_repeats=True, budget_s=budget_s))
+    cut_short = sorted(filter(_is_cut_short, results), key=lambda check: (not check.required, check.position))
+    longer = {}
+    room = MAX_ADDED
+    for check in cut_short[: MAX_EVENTS // max(len(trace), 1)]:
+        if room > 0:
+            longer[check.check] = _list_more(check, again, room)
+            room -= len(longer[check.check].violations) - len(check.violations)
+    return [longer.get(check.check, check) for check in results]
+
+
+def _is_cut_short(check: CheckResult) -> bool:
+    return 0 < len(check.violations) < min(check.violations_total, LISTED) and check.check in checks()
+
+
+def _list_more(check: CheckResult, execution: Execution, room: int) -> CheckResult:
+    """Adds up to `room` violations, if a second run of the check agrees with the first."""
+    again = checks()[check.check].run(execution, execution.options)
+    more = list(again.violations)
+    for known in check.violations:
+        same = next((at for at, one in enumerate(more) if one.events == known.events), None)
+        if same is None:
+            return check
+        del more[same]
+    if again.violations_total != check.violations_total or not more:
         return check
     broken = check.violations[0].broken_assumption  # It is the same for all violations of a check.
-    added = replace(check, violations=tuple(replace(one, broken_assumption=broken) for one in more))
-    return replace(check, violations=(*check.violations, *explained(added, execution).violations))
+    added = [replace(one, broken_assumption=broken) for one in more[:room]]
+    return explained(replace(check, violations=(*check.violations, *added)), execution)
