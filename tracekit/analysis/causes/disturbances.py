@@ -77,11 +77,10 @@ class Disturbances:
     def list_all(self) -> list[tuple[Disturbance, int | None, bool]]:
         """Each election, fault and end of a fault, with the row up to which it lasts and whether it is an election."""
         starts = {one.start for one in self.episodes}
-        listed = [(_fault(one), one.end, False) for one in self.episodes]
-        for one in self.episodes:
-            if one.end is not None and one.end not in starts:
-                listed.append((Disturbance(one.end, _ending(one)), one.end, False))
-        return listed + [(_election(reign), reign.first_row, True) for reign in self.reigns]
+        faults = [(_fault(one), one.end, False) for one in self.episodes]
+        ends = {one.end: _ending(one) for one in self.episodes if one.end is not None and one.end not in starts}
+        faults += [(Disturbance(row, clause), row, False) for row, clause in ends.items()]
+        return faults + [(_election(reign), reign.first_row, True) for reign in self.reigns]
 
     def overlaps(self, episode: Episode, since: Int64, until: Int64) -> Bool:
         """Whether a fault was in force at some time between two times, elementwise."""
