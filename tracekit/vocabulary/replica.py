@@ -38,6 +38,10 @@ EVENTS = {
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``applies update 17``."""
+    if name == "replica.deliver" and "replica.update" not in fields:
+        if "key" in fields and "value" in fields:
+            return f"applies {fields['key']} = {fields['value']}"
+        return f"may change {fields.get('key', 'any key')}"
     if name == "replica.deliver":
         return f"applies update {fields.get('replica.update', '?')}"
     if name == "replica.state":

@@ -15,7 +15,8 @@ from typing import Any
 import numpy as np
 
 from tracekit.analysis.blame import causes_first
-from tracekit.analysis.causes import with_server_events
+from tracekit.analysis.causes import FAMILIES, with_server_events
+from tracekit.analysis.causes.around import Nearby, find_surroundings
 from tracekit.analysis.result import RunResult
 from tracekit.base import shell
 from tracekit.base.statements import code_of, facts_of
@@ -36,7 +37,7 @@ from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
-from tracekit.report.html.violations import list_more_violations
+from tracekit.report.html.violations import list_violations
 from tracekit.report.measurements import measured
 from tracekit.results import CheckResult, Step, Verdict
 from tracekit.trace.guesses import guesses_among
@@ -78,7 +79,7 @@ class Report:
     @cached_property
     def checks(self) -> list[CheckResult]:
         """The results of the checks, with as many violations as the page lists."""
-        return [list_more_violations(check, self.execution) for check in self.result.checks]
+        return list_violations(self.result.checks, self.execution)
 
     @cached_property
     def drawn(self) -> Execution:
@@ -99,6 +100,12 @@ class Report:
             ]
             articles += listed or [Article(f"{self.prefix}{check.check}", check, about)]
         return articles
+
+    @cached_property
+    def surroundings(self) -> dict[str, list[Nearby]]:
+        """By article, the elections and faults around a client's wrong result."""
+        stories = {a.id: a.story for a in self.articles if a.story and a.check.check.startswith(FAMILIES)}
+        return find_surroundings(stories, self.execution, self.drawn) if stories else {}
 
     def having(self, verdict: str, required: bool = True) -> list[Article]:
         """The first article of each check that has this verdict."""
@@ -231,6 +238,9 @@ class Report:
         )
         columns = Columns(execution, part, len(self.execution.trace))
         findings = {article.id: _finding(article, columns) for article in self.articles}
+        for name, nearby in self.surroundings.items():
+            marks = [{"event": columns.of(one.event), "label": plain(one.label)} for one in nearby]
+            findings[name]["around"] = [mark for mark in marks if mark["event"] is not None]
         findings[f"{self.prefix}run"] = self._overview(columns)
         if self.compared:
             findings[f"{self.prefix}diff"] = _difference(*self.compared, columns)
@@ -272,6 +282,7 @@ class Report:
         named = [step.event for a in self.articles for step, _ in a.steps]
         named += [step.event for step, _ in self.snapshot.steps] if self.snapshot else []
         named += [event for a in self.articles if a.story for event in EVENT.findall(a.story.damage)]
+        named += [one.event for nearby in self.surroundings.values() for one in nearby]
         named += [event for check in self.result.checks for event, _ in _undecided_range(check.facts)]
         return named + ([step.event for step in self.compared[0].steps(self.compared[1])] if self.compared else [])
 

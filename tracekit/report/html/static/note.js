@@ -10,7 +10,7 @@ export function note({ events, partial, faults, show }, viewport, served) {
   const total = events.place(events.count);
   /** @type {any[]} */
   const parts = [`${number(total && Math.max(0, events.place(last) - events.place(first) + 1))} of ${plural(total, "event")}`];
-  if (partial.length) parts.push(` · for ${shortened(partial.join(", "), 60)}, only the lines that explain a finding are drawn`);
+  if (partial.length) parts.push(` · for ${shortened(partial.join(", "), 60)}, only the lines about writes, elections, faults and findings are drawn`);
   if (faults.omitted) parts.push(` · the last ${plural(faults.omitted, "fault event")} are not drawn`);
   if (served && !events.complete(first, last)) parts.push(` · ${served}`);
   if (!served && events.part) {

@@ -17,6 +17,7 @@ import { openRun } from "./run.js";
 import { saveEvents, savePng, saveSvg } from "./save.js";
 import { find } from "./search.js";
 import { Viewport } from "./viewport.js";
+import { showViolations } from "./violations.js";
 import { theme } from "./theme.js";
 
 export class Report {
@@ -104,6 +105,7 @@ export class Report {
   async open(id, view = new URLSearchParams()) {
     this.article = this.articles.find((article) => article.id === id) || this.articles[0];
     for (const article of this.articles) article.hidden = article !== this.article;
+    showViolations(this.article, this.articles);
     for (const link of this.root.querySelectorAll("nav a")) {
       const here = link.getAttribute("href") === `#${this.article.id}` || link.getAttribute("data-check") === this.article.dataset.check;
       if (here) link.setAttribute("aria-current", "true");
@@ -208,6 +210,7 @@ export class Report {
     const { run, viewport } = /** @type {any} */ (this);
     this.finding = run.findings[this.article.id] || { steps: [], culprit: -1, moment: null, verdict: "" };
     viewport.setStory(this.finding.steps, this.finding.verdict === "unknown" ? run.theme.unknown : run.theme.violated);
+    viewport.nearby = this.finding.around ?? [];
     viewport.served = this.finding.server === undefined ? null : { step: this.finding.steps[this.finding.culprit], server: this.finding.server };
     viewport.axisName = view.get("axis") === "time" ? "time" : "order";
     viewport.laneSpec = this.lanes.value = view.get("lanes") || "";

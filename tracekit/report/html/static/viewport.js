@@ -10,6 +10,7 @@ import { crossing, cutAt, drawCut, passes, reserveCut } from "./cut.js";
 import { Labels } from "./labels.js";
 import { arrangeLanes, layout } from "./layout.js";
 import { path } from "./order.js";
+import { drawAround } from "./around.js";
 import { drawServed, drawSteps, placeSteps, reserveSteps, stepPlaces } from "./story.js";
 import { drawGaps, outsideGaps, gapsIn } from "./gaps.js";
 
@@ -31,6 +32,8 @@ export class Viewport {
   broken = "";
   /** The operation that breaks the rule, and the process that responded. @type {{step: Step | undefined, server: number} | null} */
   served = null;
+  /** The elections and faults around the finding. @type {{event: number, label: string}[]} */
+  nearby = [];
   /** The last scene that was drawn. @type {any} */
   scene = null;
   /** The past and future of the selected event. @type {import("./order.js").Cone | null} */
@@ -364,6 +367,7 @@ export class Viewport {
     drawEvents(s, shown);
     drawCone(s, this.path);
     if (this.cut) drawCut(s, this.cut, this.crossing);
+    drawAround(s, this.nearby);
     writeSteps();
     drawSteps(s, this.current);
     this.#ring(s, this.pointedAt, 7);
