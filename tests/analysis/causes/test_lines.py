@@ -145,7 +145,7 @@ def test_the_servers_lines_can_be_drawn(tmp_path):
     result = tracekit.analyze(write(tmp_path, LATE))
     drawn = with_server_events(result.execution, result.required)
     send, receive = map(drawn.trace.find, ("primary:4", "replica-2:2"))
-    assert len(drawn.trace) == len(result.execution.trace) + 2
+    assert len(drawn.trace) == len(result.execution.trace) + 8  # four sends and four applies
     assert drawn.messages.send_of[receive] == send
 
 

@@ -10,7 +10,7 @@ import numpy as np
 from tracekit.analysis.causes.disturbances import Disturbances
 from tracekit.analysis.causes.drawn import DrawnRun
 from tracekit.analysis.causes.log_files import LogFiles, as_quoted
-from tracekit.analysis.causes.wordings import LEADERSHIP
+from tracekit.analysis.causes.wordings import LEADERSHIP, read_topic
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.words import duration
 from tracekit.execution import Execution
@@ -22,14 +22,19 @@ MAX_BEFORE, MAX_AFTER = 3, 1
 
 
 class Nearby(NamedTuple):
-    """An election or a fault. when: ``14 ms before``. label: what the lanes call it."""
+    """An election or a fault. when: ``14 ms before``. label: its text in the lanes, unless it has a band there."""
 
     event: str
     what: str
     label: str
     source: str | None
     logged: str | None
-    when: str = ""
+    when: str
+
+    @property
+    def message(self) -> str:
+        """The logged line without its time and its logger."""
+        return _strip_header(self.logged or "")
 
 
 class _Candidate(NamedTuple):
@@ -81,11 +86,11 @@ def _list_recorded(run: Disturbances) -> list[_Candidate]:
 
 
 def _list_logged(drawn: Execution) -> list[_Candidate]:
-    if not isinstance(drawn, DrawnRun) or not drawn.topics:
+    if not isinstance(drawn, DrawnRun) or not drawn.topic_lines:
         return []
     return [
         _Candidate(one["time"], one["time"], one["event"], one["topic"], one["topic"] == LEADERSHIP, one["text"])
-        for one in drawn.topics.to_pylist()
+        for one in drawn.topic_lines.to_pylist()
     ]
 
 
@@ -116,13 +121,19 @@ def _describe(chosen: list[_Candidate], drawn: Execution, call: tuple[int, int],
         source = None if row is None else drawn.trace.source(row)
         when = _say_when(one.time, *call, is_timed)
         if one.line is None:
-            described.append(Nearby(one.event, one.what, one.what, source, None, when))
+            described.append(Nearby(one.event, one.what, "", source, None, when))
             continue
-        message = as_quoted(split_header(one.line)[1])
+        message = as_quoted(_strip_header(one.line))
         label = one.what if message.startswith(("{", "time=", "ts=", "level=")) else message
         what = f"{one.event.rpartition(':')[0].removesuffix(' (log)')}: {one.what}"
         described.append(Nearby(one.event, what, label, source, as_quoted(one.line), when))
     return described
+
+
+def _strip_header(line: str) -> str:
+    """A line's message, or the whole line if its topic is in what looks like a header: ``partition: n1 | n2``."""
+    names, message = split_header(line)
+    return line if any(map(read_topic, names)) else message
 
 
 def _say_when(time: int, start: int, end: int, is_timed: bool) -> str:

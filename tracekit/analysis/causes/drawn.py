@@ -22,9 +22,9 @@ from tracekit.trace.trace import Trace
 
 
 class DrawnRun(Execution):
-    """A run with more events, which no check may see. topics: see `ServerEvents`."""
+    """A run with more events, which no check may see. topic_lines: see `ServerEvents.topics`."""
 
-    topics: pa.Table | None = None
+    topic_lines: pa.Table | None = None
 
 
 def draw_run(execution: Execution, violations: Sequence[Violation]) -> Execution:
@@ -45,7 +45,7 @@ def draw_run(execution: Execution, violations: Sequence[Violation]) -> Execution
     both = in_sequence(trace, replace(added, components=0))
     rows = {name: getattr(both, name) for name in ("processes", "process", "seq", "kind", "columns", "kept")}
     drawn = DrawnRun(replace(trace, **rows), execution.options)
-    drawn.topics = logs.topics if logs else None
+    drawn.topic_lines = logs.topics if logs else None
     return drawn
 
 

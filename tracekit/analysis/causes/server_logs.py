@@ -149,8 +149,9 @@ class ServerLogs:
         server = self._as_server(self.lines.find_speaker(path, header, message, stage) or "")
         named = PEER.search(message) if stage is Stage.SENT else None
         peer = self._as_server(named[1]) if named else ""
-        labels = [name for name in header if not self._as_server(name)]  # "partition: n1 | n2" looks like a logger.
-        topic = read_topic(message) or read_topic(" ".join([*labels[-1:], message]))
+        labels = [name for name in header if f" {name}: " in line and not self._as_server(name)]
+        message = " ".join([*(name for name in labels if name.isalpha()), message])  # "partition: " is not a logger.
+        topic = read_topic(message)
         return _Wording(server, peer, int(read_effect(message, self.servers)), topic)
 
     def _as_server(self, name: str) -> str:

@@ -42,7 +42,11 @@ class Written:
     """
 
     def __init__(self, operations: Operations) -> None:
-        f, key, value = (_as_texts(one, len(operations)) for one in (operations.f, operations.key, operations.invoked))
+        size = len(operations)
+        f = _as_texts(operations.f, size)
+        key = _as_texts(operations.key, size)
+        has_invocation = operations.invoke >= 0
+        value = pc.if_else(has_invocation, _as_texts(operations.invoked, size), _as_texts(operations.returned, size))
         self.keys: list[str] = list(filter(is_searchable, pc.unique(key)[:MAX_KEYS].to_pylist()))
         code = _find_in(key, pa.array(self.keys, pa.string()))
         is_register = ~isin(code, code[~matching(f, f"^(?:{_WRITES}|read|get|delete)$")])

@@ -14,7 +14,7 @@ export function drawAround(s, around) {
   for (const { event, label } of around) {
     const lane = s.lane.get(s.events.process[event]);
     const x = s.x(event);
-    if (!lane || x < s.left || x > s.right) continue;
+    if (!label || !lane || x < s.left || x > s.right) continue;
     drawDiamond(s, x, lane.wire);
     for (const letters of LABEL_LETTERS) {
       const lines = [shortened(label, letters)];
