@@ -34,6 +34,7 @@ BRIEF = Brief(
     "FILE:LINE (n1.log:912).",
     options={
         "--around": "Show an event with its nearest causes and effects.",
+        "--at": "Show the state of every process after an event.",
         "--why": "Explain why a response is allowed, or why it is not.",
         "--where": "List the events that match EXPR.",
         "--possibly": "Look for a global state in which EXPR is true.",
@@ -49,7 +50,7 @@ BRIEF = Brief(
 
 @click.command(
     cls=GroupedCommand,
-    groups={"What to show": ("--around", "--why", "--where", "--possibly", "--browser"), **GROUPS},
+    groups={"What to show": ("--around", "--at", "--why", "--where", "--possibly", "--browser"), **GROUPS},
     brief=BRIEF,
     short_help="Inspect a run, its events, or its possible states.",
     epilog="""\b
@@ -57,6 +58,7 @@ Examples:
   tracekit show run.parquet
   tracekit show run.parquet --around n1:203           # the event with its causes and effects
   tracekit show run.parquet --around n1.log:912
+  tracekit show run.parquet --at n1:203               # every process's state after the event
   tracekit show history.edn --why history.edn:19      # why this response is allowed
   tracekit show run.parquet --where 'raft.role == "leader"'
   tracekit show run.parquet --where 'process == "n2" and 3 <= time < 4'
@@ -75,6 +77,11 @@ Exit codes:
     metavar="EVENT",
     help="Show this event with its nearest causes and effects. Name it as PROCESS:SEQ (n1:203) or FILE:LINE "
     "(n1.log:912).",
+)
+@click.option(
+    "--at",
+    metavar="EVENT",
+    help="Show the state of every process after this event, as the report does. Name the event as for --around.",
 )
 @click.option(
     "--why",
@@ -108,6 +115,7 @@ def command(
     where: str | None,
     expression: str | None,
     browser: bool,
+    at: str | None = None,
     **settings: Any,
 ) -> int:
     """Inspect a recorded run. Without options, print an overview.
@@ -121,6 +129,8 @@ def command(
     from tracekit.inputs.settings import with_lines
     from tracekit.order.predicates import possibly
 
+    if at is not None and any(question is not None for question in (around, why, where, expression)):
+        raise click.UsageError("--at cannot be combined with --around, --why, --where or --possibly")
     if sum(question is not None for question in (around, where, expression)) > 1:
         raise click.UsageError("--around, --where and --possibly cannot be combined")
     if browser and (where is not None or expression is not None):
@@ -135,7 +145,10 @@ def command(
     formats = with_lines(settings["from_"], settings["lines"])
     execution = Execution(read_one(traces, formats), Options(skew_ns=round(skew * 1e9)))
     if browser:
-        _serve(execution, around)
+        _serve(execution, around or at, "--around" if at is None else "--at")
+        return 0
+    if at is not None:
+        emit(_state_at(execution, at))
         return 0
     if where is not None:
         emit(_matching_events(execution, where))
@@ -208,6 +221,20 @@ def _around(execution: Execution, event: str) -> str:
     return "\n".join(
         [*head, "", drawn, "", "▶ sends   ◀ receives   ● other   × crashes   ↻ restarts   ◆ this event", rests]
     )
+
+
+def _state_at(execution: Execution, event: str) -> str:
+    from tracekit.analysis.causes import with_server_events
+    from tracekit.base.words import clean
+    from tracekit.report.html.axis import Numbering, describe_order
+    from tracekit.report.state.text import format_state
+
+    execution = with_server_events(execution, ())
+    row = row_of(execution, event, "--at")
+    place = execution.trace.source(row)
+    head = f"after {execution.trace.event(row)}   {execution.text(row)}" + (f"   ({place})" if place else "")
+    tables = format_state(execution, execution.derive(Numbering).position, row, width())
+    return f"{clean(head)}\n\n{tables}\n{describe_order(execution)}".rstrip()
 
 
 def _matching_events(execution: Execution, expression: str) -> str:
@@ -284,7 +311,7 @@ def row_of(execution: Execution, event: str, option: str = "--around") -> int:
     )
 
 
-def _serve(execution: Execution, around: str | None) -> None:
+def _serve(execution: Execution, event: str | None, option: str) -> None:
     """Analyzes, and serves the page until Ctrl-C."""
     import webbrowser
     from threading import Thread
@@ -294,7 +321,10 @@ def _serve(execution: Execution, around: str | None) -> None:
     from tracekit.report.html.data import Report
     from tracekit.report.html.server import ReportServer
 
-    view = "" if around is None else f"#run?e={quote(execution.trace.event(row_of(execution, around)), safe=':')}"
+    view = ""
+    if event is not None:
+        name = execution.trace.event(row_of(execution, event, option))
+        view = f"#run?e={quote(name, safe=':')}"
     with status("checking and drawing") as say:
         result = analyze(execution, progress=lambda name, done, total: say(f"{name}   ({done + 1} of {total})"))
         say("drawing")

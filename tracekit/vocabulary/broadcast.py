@@ -11,6 +11,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import Expected, name_with
+from tracekit.vocabulary.state import NOTHING, State, Variable, latest
 from tracekit.vocabulary.verbs import Evidence, Verb
 
 
@@ -32,6 +33,14 @@ VERBS = {
 }
 EVIDENCE: Evidence = {"broadcast.integrity": ("deliver", "broadcast")}
 
+STATE = State(
+    "Broadcast",
+    (
+        Variable("last broadcast", latest("broadcast.message", "broadcast.broadcast"), NOTHING),
+        Variable("last delivered", latest("broadcast.message", "broadcast.deliver"), NOTHING),
+    ),
+)
+
 VOCABULARY = Vocabulary(
     domain="broadcast",
     summary="Broadcast: messages to all processes, and their delivery",
@@ -50,4 +59,5 @@ VOCABULARY = Vocabulary(
     verbs=VERBS,
     evidence=EVIDENCE,
     expected=EXPECTED,
+    state=STATE,
 )  # fmt: skip

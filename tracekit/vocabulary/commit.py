@@ -14,6 +14,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected
+from tracekit.vocabulary.state import NOTHING, State, Variable, latest
 from tracekit.vocabulary.verbs import Evidence, Verb
 
 FIELDS = (
@@ -159,6 +160,17 @@ EVIDENCE: Evidence = {
     "atomic-commit.validity": ("prepared|commit.vote", "committed|commit.decision"),
 }
 
+STATE = State(
+    "Atomic commit",
+    (
+        Variable("vote", latest("commit.vote"), NOTHING),
+        Variable("committable", latest("commit.committable"), NOTHING),
+        Variable("decision", latest("commit.decision"), NOTHING),
+    ),
+    key="commit.txn",
+    key_word="transaction",
+)
+
 VOCABULARY = Vocabulary(
     domain="commit",
     summary="Atomic commitment: votes, pre-commits, decisions, termination and recovery",
@@ -168,4 +180,5 @@ VOCABULARY = Vocabulary(
     verbs=VERBS,
     evidence=EVIDENCE,
     expected=EXPECTED,
+    state=STATE,
 )

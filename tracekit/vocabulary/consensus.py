@@ -8,6 +8,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected, name_with
+from tracekit.vocabulary.state import NOTHING, State, Variable, latest
 from tracekit.vocabulary.verbs import Evidence
 
 FIELDS = (
@@ -62,6 +63,17 @@ EXPECTED = (
 
 EVIDENCE: Evidence = {"consensus.agreement": ("consensus.decide",)}
 
+STATE = State(
+    "Consensus",
+    (
+        Variable("round", latest("consensus.round"), NOTHING),
+        Variable("estimate", latest("consensus.value", "consensus.begin", "consensus.round"), NOTHING),
+        Variable("decision", latest("consensus.value", "consensus.decide"), NOTHING),
+    ),
+    key="consensus.instance",
+    key_word="instance",
+)
+
 VOCABULARY = Vocabulary(
     domain="consensus",
     summary="Binary consensus in rounds: inputs, estimates, decisions",
@@ -70,4 +82,5 @@ VOCABULARY = Vocabulary(
     describe=describe,
     evidence=EVIDENCE,
     expected=EXPECTED,
+    state=STATE,
 )

@@ -11,6 +11,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import Expected, name_with
+from tracekit.vocabulary.state import Collection, State
 
 FIELDS = (
     Field(
@@ -109,6 +110,15 @@ EXPECTED = (
     name_with("dht.node", "dht.key", "dht.call", "dht.owner"),
 )
 
+_NODE = ("{dht.node}", "({dht.status})", "after {dht.predecessor}", "before {dht.successor}")
+STATE = State(
+    "Hash table",
+    collections=(
+        Collection("nodes", ("dht.state",), (), ("dht.node",), _NODE),
+        Collection("stores", ("dht.store",), ("dht.drop",), ("dht.key",), ("{dht.key}",), cleared_at=("dht.reset",)),
+    ),
+)
+
 VOCABULARY = Vocabulary(
     domain="dht",
     summary="Distributed hash tables: nodes on a ring, lookups, and replicas of keys",
@@ -116,4 +126,5 @@ VOCABULARY = Vocabulary(
     events=EVENTS,
     describe=describe,
     expected=EXPECTED,
+    state=STATE,
 )

@@ -9,6 +9,7 @@ from typing import Any
 from tracekit.base.immutable import immutable_value
 from tracekit.trace.schema import Field
 from tracekit.vocabulary.expected import SORT, Expected, name_with
+from tracekit.vocabulary.state import State
 from tracekit.vocabulary.verbs import Evidence, Verb
 
 
@@ -45,6 +46,7 @@ class Vocabulary:
     empty_means_none: the fields in which the empty string is a value, such as a vote for nobody.
     verbs: its words in ``--line``.
     evidence: the checks that such lines make required.
+    state: what is shown as a process's state. By default, that is the latest value of each field.
     """
 
     domain: str
@@ -58,6 +60,7 @@ class Vocabulary:
     empty_means_none: tuple[str, ...] = ()
     verbs: Mapping[str, Verb] = field(default_factory=dict, kw_only=True)
     evidence: Evidence = field(default_factory=dict, kw_only=True)
+    state: State | None = field(default=None, kw_only=True)
 
     def expectations(self) -> tuple[Expected, ...]:
         """`expected`, or by default that an event has a name, and every field that another event of its sort has."""

@@ -11,6 +11,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import Expected, name_with
+from tracekit.vocabulary.state import NOTHING, State, Variable, latest
 
 FIELDS = (
     Field("generals.battle", Type.TEXT_OR_INT, "The instance of the agreement problem. If absent, there is only one."),
@@ -54,6 +55,16 @@ EXPECTED = (
     name_with("generals.order"),
 )
 
+STATE = State(
+    "Generals",
+    (
+        Variable("commands", latest("generals.order", "generals.command"), NOTHING),
+        Variable("obeys", latest("generals.order", "generals.obey"), NOTHING),
+    ),
+    key="generals.battle",
+    key_word="battle",
+)
+
 VOCABULARY = Vocabulary(
     domain="generals",
     summary="Byzantine generals: orders given, relayed and obeyed",
@@ -61,4 +72,5 @@ VOCABULARY = Vocabulary(
     events=EVENTS,
     describe=describe,
     expected=EXPECTED,
+    state=STATE,
 )

@@ -20,6 +20,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import Expected, name_with
+from tracekit.vocabulary.state import NOTHING, Collection, State, Variable, latest
 from tracekit.vocabulary.verbs import Evidence, Verb
 
 FIELDS = (
@@ -208,6 +209,38 @@ VERBS = {
 }
 EVIDENCE: Evidence = {"lock.mutual-exclusion": ("grant|lock.grant",), "lock.fencing": ("grant token",)}
 
+LEASE_END = "lock.lease_end_ms"
+"""Not recorded, but derived for display: when a lease ends, counted from the start of the run."""
+_TERMS = ("({lock.mode})", "token {lock.token}", f"until {{{LEASE_END}}} ms")
+STATE = State(
+    "Locks",
+    (
+        Variable("led epoch", latest("lock.epoch", "lock.lead"), NOTHING, is_keyed=False),
+        Variable("accepted token", latest("lock.token", "lock.accept"), NOTHING),
+    ),
+    (
+        Collection(
+            "granted",
+            added_at=("lock.grant", "lock.keep", "lock.extend"),
+            removed_at=("lock.release", "lock.expire", "lock.lack"),
+            identity=("lock.name", "lock.holder"),
+            label=("{lock.name}", "to {lock.holder}", *_TERMS),
+            cleared_at=("lock.lead",),
+            is_volatile=True,
+        ),
+        Collection(
+            "holds",
+            added_at=("lock.acquire", "lock.renew"),
+            removed_at=("lock.leave", "lock.lapse", "lock.lack", "lock.release"),
+            identity=("lock.name",),
+            label=("{lock.name}", *_TERMS),
+            is_volatile=True,
+        ),
+    ),
+    key="lock.name",
+    key_word="lock",
+)
+
 VOCABULARY = Vocabulary(
     domain="lock",
     summary="Locks: grants, leases, fencing tokens",
@@ -217,4 +250,5 @@ VOCABULARY = Vocabulary(
     verbs=VERBS,
     evidence=EVIDENCE,
     expected=EXPECTED,
+    state=STATE,
 )

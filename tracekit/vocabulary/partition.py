@@ -11,6 +11,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected, name_with
+from tracekit.vocabulary.state import NOTHING, Collection, State, Variable, latest
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
@@ -36,6 +37,17 @@ EXPECTED = (
     Expected(("partition.name",), ("partition.reject",)),
     Expected(("partition.group",), ("partition.deliver", *ASSIGNMENTS), like=("process", *SORT)),
     name_with("partition.name", "partition.offset", "partition.record"),
+)
+
+STATE = State(
+    "Partitions",
+    (
+        Variable("appended", latest("partition.offset", "partition.append"), NOTHING),
+        Variable("received", latest("partition.offset", "partition.deliver"), NOTHING),
+    ),
+    (Collection("assigned", ("partition.assign",), ("partition.revoke",), ("partition.name",), ("{partition.name}",)),),
+    key="partition.name",
+    key_word="offsets in",
 )
 
 VOCABULARY = Vocabulary(
@@ -69,4 +81,5 @@ VOCABULARY = Vocabulary(
     },
     describe=describe,
     expected=EXPECTED,
+    state=STATE,
 )  # fmt: skip

@@ -13,6 +13,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected, name_with
+from tracekit.vocabulary.state import NOTHING, State, Variable, latest
 from tracekit.vocabulary.verbs import Evidence
 
 FIELDS = (
@@ -154,6 +155,21 @@ EVIDENCE: Evidence = {
     "paxos.promise-monotonic": ("paxos.promise|paxos.promised",),
 }
 
+_PROMISED = latest("paxos.promised") + latest("paxos.ballot", "paxos.promise")
+_ACCEPTED = latest("paxos.accepted_ballot") + latest("paxos.ballot", "paxos.accepted")
+_VALUE = latest("paxos.accepted_value") + latest("paxos.value", "paxos.accepted")
+STATE = State(
+    "Paxos",
+    (
+        Variable("promised", _PROMISED, NOTHING),
+        Variable("accepted", _ACCEPTED, NOTHING),
+        Variable("value", _VALUE, NOTHING),
+        Variable("learned", latest("paxos.value", "paxos.learn"), NOTHING),
+    ),
+    key="paxos.instance",
+    key_word="instance",
+)
+
 VOCABULARY = Vocabulary(
     domain="paxos",
     summary="Paxos: ballots, promises, acceptances, chosen values",
@@ -162,4 +178,5 @@ VOCABULARY = Vocabulary(
     describe=describe,
     evidence=EVIDENCE,
     expected=EXPECTED,
+    state=STATE,
 )

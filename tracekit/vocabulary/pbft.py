@@ -12,6 +12,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import Expected, name_with
+from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, latest
 from tracekit.vocabulary.verbs import Evidence
 
 FIELDS = (
@@ -127,6 +128,31 @@ EXPECTED = (
 
 EVIDENCE: Evidence = {"pbft.agreement": ("pbft.execute",)}
 
+_ORDERING = ("pbft.pre_prepare", "pbft.prepare", "pbft.commit")
+_PHASE = (
+    Assignment(text="executed", at=("pbft.execute",)),
+    Assignment(text="prepared", at=("pbft.commit",)),
+    Assignment(text="pre-prepared", at=("pbft.pre_prepare", "pbft.prepare")),
+)
+_WANTED_VIEW = (
+    *latest("pbft.view", "pbft.suspect", "pbft.view_change"),
+    Assignment(text=NOTHING, at=("pbft.enter_view",)),
+)
+STATE = State(
+    "PBFT",
+    (
+        Variable(
+            "view", latest("pbft.view", "pbft.init", "pbft.restart", "pbft.enter_view", *_ORDERING), is_keyed=False
+        ),
+        Variable("wants view", _WANTED_VIEW, NOTHING, is_keyed=False),
+        Variable("checkpoint", latest("pbft.sequence", "pbft.stable_checkpoint"), NOTHING, is_keyed=False),
+        Variable("phase", _PHASE, NOTHING, only_advances=True),
+        Variable("request", latest("pbft.digest", *_ORDERING, "pbft.execute"), NOTHING),
+    ),
+    key="pbft.sequence",
+    key_word="sequence",
+)
+
 VOCABULARY = Vocabulary(
     domain="pbft",
     summary="PBFT: requests ordered by replicas, some of which are Byzantine",
@@ -135,4 +161,5 @@ VOCABULARY = Vocabulary(
     describe=describe,
     evidence=EVIDENCE,
     expected=EXPECTED,
+    state=STATE,
 )

@@ -14,6 +14,7 @@ from tracekit.base.words import count
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Phase, Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected
+from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, latest
 from tracekit.vocabulary.verbs import Evidence, Verb
 
 FIELDS = (
@@ -302,6 +303,27 @@ EVIDENCE: Evidence = {
     "raft.state-machine-safety": ("raft.apply", "raft.apply_index"),
 }
 
+_ROLE = (
+    Assignment("raft.role"),
+    Assignment(text="follower", at=("raft.become_follower", "raft.restart")),
+    Assignment(text="pre-candidate", at=("raft.become_pre_candidate",)),
+    Assignment(text="candidate", at=("raft.become_candidate",)),
+    Assignment(text="leader", at=("raft.become_leader",)),
+)
+_TERM = (Assignment("raft.term"), Assignment(at=("raft.become_candidate", "raft.bootstrap")))
+STATE = State(
+    "Raft",
+    (
+        Variable("role", _ROLE, is_volatile=True, within="raft.term"),
+        Variable("term", _TERM),
+        Variable("vote", latest("raft.vote"), within="raft.term"),
+        Variable("commit", latest("raft.commit"), is_volatile=True),
+        Variable("last applied", latest("raft.apply_index"), NOTHING, is_volatile=True),
+    ),
+    key="raft.group",
+    key_word="group",
+)
+
 VOCABULARY = Vocabulary(
     domain="raft",
     summary="Raft consensus: elections, log replication, commitment",
@@ -314,4 +336,5 @@ VOCABULARY = Vocabulary(
     progress="raft.commit",
     expected=EXPECTED,
     empty_means_none=("raft.vote", "raft.leader"),
+    state=STATE,
 )

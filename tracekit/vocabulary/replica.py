@@ -8,6 +8,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import name_with
+from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, latest
 
 FIELDS = (
     Field(
@@ -49,6 +50,22 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
 
 EXPECTED = (name_with("replica.update", "replica.digest"),)
 
+_RESET = Assignment(at=("replica.reset",))
+_VALUE = (
+    Assignment("value", ("replica.deliver",), on_receipt=True),
+    Assignment(at=("replica.deliver",), on_receipt=True),
+    _RESET,
+)
+STATE = State(
+    "Replicas",
+    (
+        Variable("last update", (*latest("replica.update", "replica.deliver"), _RESET), NOTHING, is_keyed=False),
+        Variable("last digest", (*latest("replica.digest"), _RESET), is_keyed=False),
+        Variable("value", _VALUE),
+    ),
+    key="key",
+)
+
 VOCABULARY = Vocabulary(
     domain="replica",
     summary="Replicas: delivered updates, state digests, and the replica that served a client",
@@ -56,4 +73,5 @@ VOCABULARY = Vocabulary(
     events=EVENTS,
     describe=describe,
     expected=EXPECTED,
+    state=STATE,
 )

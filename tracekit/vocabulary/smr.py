@@ -12,6 +12,7 @@ from typing import Any
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected
+from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, latest
 from tracekit.vocabulary.verbs import Evidence, Verb
 
 FIELDS = (
@@ -94,6 +95,18 @@ _APPLIED = {"index": "smr.index", "command": "smr.command", "term": "entry_term"
 VERBS = {"apply": Verb({"name": "smr.apply"}, _APPLIED, ("index", "command|term"), compares=True)}
 EVIDENCE: Evidence = {"smr.slot-agreement": ("apply|smr.command",)}
 
+_COMMAND = (Assignment("smr.command"), Assignment(at=("smr.install",)))
+STATE = State(
+    "State machines",
+    (
+        Variable("index", latest("smr.index"), is_volatile=True),
+        Variable("last command", _COMMAND, NOTHING, is_volatile=True),
+        Variable("state", latest("smr.state"), is_volatile=True, within="smr.index"),
+    ),
+    key="smr.machine",
+    key_word="machine",
+)
+
 VOCABULARY = Vocabulary(
     domain="smr",
     summary="Replicated state machines: commands applied, states after them",
@@ -104,4 +117,5 @@ VOCABULARY = Vocabulary(
     evidence=EVIDENCE,
     progress="smr.index",
     expected=EXPECTED,
+    state=STATE,
 )

@@ -13,6 +13,7 @@ from tracekit.base.words import count
 from tracekit.trace.schema import Field, Kind, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected, name_with
+from tracekit.vocabulary.state import State, Variable, latest
 from tracekit.vocabulary.verbs import Evidence, Verb
 
 FIELDS = (
@@ -141,6 +142,8 @@ EVIDENCE: Evidence = {
     "snapshot.consistent": ("record",),
 }
 
+STATE = State("Balances and channels", (Variable("balance", latest("snapshot.balance")),))
+
 VOCABULARY = Vocabulary(
     domain="snapshot",
     summary="Distributed snapshots: recorded states, markers, colors, channel states",
@@ -150,4 +153,5 @@ VOCABULARY = Vocabulary(
     verbs=VERBS,
     evidence=EVIDENCE,
     expected=EXPECTED,
+    state=STATE,
 )

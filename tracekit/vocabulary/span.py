@@ -11,6 +11,7 @@ from typing import Any
 from tracekit.base.words import duration
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.state import Collection, State
 
 SPAN_ID = "span_id"
 """The column in which a mapping with ``[spans]`` keeps the span of each call, as ``TRACE:SPAN``."""
@@ -32,6 +33,9 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
         return f"{what} receives a message" + ("" if peer is None else f" from {peer}")
     return f"{what} sends a message" if name == "span.send" else name
 
+
+_IN_PROGRESS = Collection("in progress", ("span.start",), ("span.end",), ("span.trace", "span.id"), ("{span.name}",))
+STATE = State("Spans", collections=(_IN_PROGRESS,))
 
 VOCABULARY = Vocabulary(
     domain="span",
@@ -59,4 +63,5 @@ VOCABULARY = Vocabulary(
     },
     describe=describe,
     expected=(),  # Spans differ in their attributes, and the checks of requests only measure.
+    state=STATE,
 )  # fmt: skip

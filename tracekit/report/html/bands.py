@@ -97,6 +97,7 @@ def faults(columns: Columns) -> dict[str, Any]:
     spans = [
         {
             "what": plain(episode.name + (f": {' | '.join(episode.groups)}" if episode.groups else "")),
+            "state": plain(episode.state),
             "process": plain(episode.process),
             "start": int(number[episode.start]),
             "end": unended if episode.end is None else int(number[episode.end]),

@@ -175,18 +175,25 @@ class Columns:
         """Packs one column at these positions in program order. Returns None if it has too many lists."""
         rows = self.by_process[positions]
         if isinstance(column, ListColumn):
-            if len(rows) > MAX_LISTS:
-                return None
-            listed = lists_as_json(column, rows)
-            distinct = list(dict.fromkeys(listed))
-            codes = {text: code for code, text in enumerate(distinct)}
-            coded = np.array([codes[text] for text in listed], np.int64)
-            return {**texts(distinct, coded, LEVEL_FOR_LISTS), "list": True}
+            return pack_cells(column, rows)
         packed = _scalars(column, rows)
         if column.values.dtype != np.int64 or self.times.unit != "ns" or packed.get("top", 0) < CLOCK_RANGE:
             return packed
         since = numbers(column.values[rows] - self.times.since(rows))  # The column may be another clock.
         return {**since, "moving": True} if size(since) < size(packed) else packed
+
+
+def pack_cells(column: AnyColumn, rows: Rows) -> dict[str, Any] | None:
+    """Packs the values in some rows, which must all have one. Returns None for too many lists."""
+    if isinstance(column, Column):
+        return _scalars(column, rows)
+    if len(rows) > MAX_LISTS:
+        return None
+    listed = lists_as_json(column, rows)
+    distinct = list(dict.fromkeys(listed))
+    codes = {text: code for code, text in enumerate(distinct)}
+    coded = np.array([codes[text] for text in listed], np.int64)
+    return {**texts(distinct, coded, LEVEL_FOR_LISTS), "list": True}
 
 
 def _scalars(column: Column, rows: Rows) -> dict[str, Any]:

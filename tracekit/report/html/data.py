@@ -36,6 +36,7 @@ from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
+from tracekit.report.html.states import pack_state
 from tracekit.report.html.violations import list_more_violations
 from tracekit.report.measurements import measured
 from tracekit.results import CheckResult, Step, Verdict
@@ -250,6 +251,7 @@ class Report:
             "phases": phases(columns),
             "holdings": holdings(columns),
             "faults": faults(columns),
+            "state": pack_state(columns, size // 4),
             "charts": self.charts,
             "explanations": self._pack_explanations(size // 3),
             "show": shell.command("show", *self.arguments),

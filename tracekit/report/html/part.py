@@ -60,7 +60,8 @@ def part_of(execution: Execution, most: int, named: Iterable[str], asked: Iterab
     stretches = np.flatnonzero(np.diff(included, prepend=False, append=False)).reshape(-1, 2)
     stretches[:, 1] -= 1
     by_row = included[numbering.position]
-    for rows in (*_other_ends(execution, by_row), *_landmarks(execution, most // 5)):
+    entering = _last_events_before(execution, stretches[:, 0])[: most // 5]
+    for rows in (entering, *_other_ends(execution, by_row), *_landmarks(execution, most // 5)):
         included[numbering.position[rows]] = True
     return Part(numbering.rows[included], numbering.rows[stretches])
 
@@ -71,6 +72,14 @@ def _notable_positions(execution: Execution, room: int) -> Rows:
     rows = [execution.derive(fault_rows), *([changes.rows[changes.leads]] if changes else [])]
     centres: Rows = np.unique(np.concatenate([[0, len(position) - 1], position[np.concatenate(rows)]]))
     return centres[:: 1 + len(centres) * MIN_STRETCH // room]
+
+
+def _last_events_before(execution: Execution, starts: Rows) -> Rows:
+    """Each process's last event before each of these positions. It has the state in which a stretch begins."""
+    rows = execution.program_order.rows
+    stretch = np.searchsorted(starts, execution.derive(Numbering).position[rows], side="right")
+    last: Rows = rows[:-1][np.diff(stretch) > 0]
+    return last
 
 
 def _other_ends(execution: Execution, included: NDArray[np.bool_]) -> list[Rows]:

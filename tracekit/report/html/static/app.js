@@ -50,7 +50,7 @@ export function start(pictures) {
     const field = /** @type {HTMLInputElement} */ (el("input", { type: "search", placeholder: "/  find: n1 vote, term=2, before(n1:27)", "aria-label": "Find events", spellcheck: "false",
       onkeydown: async (/** @type {KeyboardEvent} */ key) => {
         await reports[k].run?.events.read();
-        if (key.key === "Enter") status.textContent = visible(reports[k].search(field.value));
+        if (key.key === "Enter") status.textContent = visible(await reports[k].search(field.value));
         if (key.key !== "Escape") return;
         field.value = status.textContent = "";
         reports[k].search("");

@@ -21,6 +21,8 @@ export class Events {
   /** @type {Uint32Array[]} */
   lanes = [];
   index = new Uint32Array(0);
+  /** The lanes, back to back. */
+  ordered = new Uint32Array(0);
   /** The first message that each event received and the first that it sent, as indexes into `received`, or -1. */
   arrival = new Int32Array(0);
   departure = new Int32Array(0);
@@ -76,6 +78,7 @@ export class Events {
     for (let p = 0; p < this.processes.length; p++) this.start[p + 1] += this.start[p];
     const next = this.start.slice();
     const ordered = new Uint32Array(count);
+    this.ordered = ordered;
     this.index = new Uint32Array(count);
     for (let i = 0; i < count; i++) {
       const place = next[process[i]]++;

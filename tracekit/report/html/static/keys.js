@@ -5,7 +5,10 @@ import { button, el } from "./dom.js";
 
 const KEYS = [
   ["n  p", "go to the next or previous finding"],
-  ["←  →", "step through the story"],
+  ["←  →", "step through the story, or from event to event once the cursor has left it"],
+  ["[  ]", "move the cursor to the previous or next change of state"],
+  ["Space", "play or pause; zoom in to slow down"],
+  ["g", "go to an election or a fault"],
   ["/", "find events: n1 vote, term=2, before(n1:27), after(…), concurrent(…), motif(request), motif(broadcast), motif(gather)"],
   ["Enter", "select an event in the story; hold Shift to select a second one"],
   ["Shift + arrows", "select a neighboring event, in the same process or another one"],
@@ -13,9 +16,9 @@ const KEYS = [
   [",  .", "pan left or right"],
   ["f  w", "zoom to the story or to the whole run"],
   ["t", "switch the axis between order and time"],
-  ["x", "show or hide a cut (a global state of the run)"],
+  ["x", "show the cursor as a cut, which can be dragged in each lane"],
   ["d", "switch between light and dark mode"],
-  ["Esc", "clear the selection"],
+  ["Esc", "clear the selection, and return the cursor to the story"],
   ["?", "show this list"],
 ];
 /** @type {Record<string, [number, number]>} */
@@ -32,13 +35,18 @@ function help() {
 export function press(key, report, switchTheme) {
   const typing = /^(INPUT|TEXTAREA|SELECT)$/.test(document.activeElement?.tagName || "");
   const { viewport } = report;
-  if (key.ctrlKey || key.metaKey || key.altKey || typing || !viewport || document.querySelector("dialog[open]")) return;
+  if (key.ctrlKey || key.metaKey || key.altKey || typing || !viewport || !report.finding || document.querySelector("dialog[open]")) return;
+  if (key.defaultPrevented || (key.key === " " && document.activeElement?.matches("button, summary"))) return;
   /** @type {Record<string, () => void>} */
   const actions = {
     n: () => report.turn(1),
     p: () => report.turn(-1),
-    ArrowRight: () => report.goTo(report.step + 1),
-    ArrowLeft: () => report.goTo(report.step < 0 ? Infinity : Math.max(0, report.step - 1)),
+    ArrowRight: () => report.advance(1),
+    ArrowLeft: () => report.advance(-1),
+    "[": () => report.dock.skip(-1),
+    "]": () => report.dock.skip(1),
+    " ": () => report.dock.togglePlay(),
+    g: () => report.dock.openMenu(),
     "/": () => /** @type {HTMLElement} */ (report.root.querySelector("input[type=search]")).focus(),
     "+": () => viewport.scale(1.6),
     "-": () => viewport.scale(1 / 1.6),
@@ -49,7 +57,7 @@ export function press(key, report, switchTheme) {
     t: () => report.setAxis(viewport.axisName === "time" ? "order" : "time"),
     x: () => report.toggleCut(),
     d: switchTheme,
-    Escape: () => report.choose(-1, false),
+    Escape: () => report.reset(),
     "?": help,
   };
   const action = key.shiftKey && WALKS[key.key] ? () => report.walk(...WALKS[key.key]) : actions[key.key];

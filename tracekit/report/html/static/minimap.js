@@ -5,7 +5,7 @@ import { timeAxis } from "./axis.js";
 import { el, timeText } from "./dom.js";
 import { search } from "./events.js";
 
-const HEIGHT = 52;
+const HEIGHT = 44;
 const BAND = 7;
 
 export class Minimap {
@@ -147,5 +147,6 @@ export class Minimap {
     pen.strokeStyle = this.run.theme.focus;
     pen.lineWidth = 1.5;
     pen.strokeRect(from, 0.75, to - from, HEIGHT - 1.5);
+    if (this.viewport.cursor >= 0) pen.fillRect(this.#x(this.viewport.cursor) - 1, 0, 2, HEIGHT);
   }
 }

@@ -1,9 +1,11 @@
 // @ts-check
-// Controls one run's part of the page: the open finding, the selected step and events, and their views.
+// Controls one run's part of the page: the open finding, the cursor, the selected step and events, and their views.
 
 import { allowed } from "./allowed.js";
 import { drawCharts } from "./charts.js";
-import { cutOf } from "./cut.js";
+import { cursorAt, cursorOn, readCursor, writeCursor } from "./cursor.js";
+import { crossing, cutOf } from "./cut.js";
+import { Dock } from "./dock.js";
 import { button, el, number, plural } from "./dom.js";
 import { search } from "./events.js";
 import { legend } from "./legend.js";
@@ -42,8 +44,16 @@ export class Report {
   /** The last query to the server, and whether the server failed to respond. */
   asked = "";
   offline = false;
-  /** The cut that the finding's picture refers to, if any. */
-  given = "";
+  /** The cut that the finding's picture refers to, if any. @type {{cut: Int32Array, ignored: Set<number>} | null} */
+  given = null;
+  /** Only `#setCursor` changes it. */
+  cursor = cursorOn(new Int32Array());
+  /** Whether the cursor has left the story. */
+  isRoaming = false;
+  /** Whether a cursor at an event is drawn as a cut. */
+  showsCut = false;
+  /** The pane of original lines, if the run has any. @type {any} */
+  lines = null;
   /** The events that the log lists. */
   listed = "";
   /** Whether the lanes are shown in place of a picture of the same events. */
@@ -73,7 +83,7 @@ export class Report {
       button("order", () => this.setAxis("order"), { "data-axis": "order", title: "Space events evenly, with causes to the left of their effects (t)" }),
       button("time", () => this.setAxis("time"), { "data-axis": "time", title: `Place events by ${data.time.label} (t)` }),
       button("fit", () => this.viewport?.fit(), { title: "Zoom to the story (f)" }), button("whole run", () => this.viewport?.whole(), { title: "Zoom out to the whole run (w)" }),
-      button("cut", () => this.toggleCut(), { title: "Show a global state as a line across the lanes (x)" }),
+      button("cut", () => this.toggleCut(), { title: "Show the cursor as a cut, which can be dragged in each lane (x)" }),
       this.lanes, button("PNG", () => this.viewport && savePng(name(), this.viewport), { title: "Save the diagram as an image" }),
       button("SVG", () => this.viewport && saveSvg(name(), this.viewport), { title: "Save the diagram as an image" }),
       button("save events", () => this.viewport && saveEvents(name(), this.run.events, this.viewport.visible), { title: "Save the events in view as a tracekit trace" }), this.note);
@@ -82,14 +92,23 @@ export class Report {
     this.stage = el("section", { class: "stage", "aria-label": "The run" }, this.legend, this.tools);
     this.strip = el("footer", { class: "strip" });
     window.addEventListener("resize", () => this.run && !this.root.hidden && this.repaint());
-    root.append(this.strip);
+    this.dock = new Dock(this);
+    if (this.lines) this.dock.add("Lines", this.lines.root);
+    this.dock.fit(data);
+    root.append(this.strip, this.dock.root);
   }
 
   /** Unpacks the events on the first call. Their recorded fields follow shortly after the diagram. */
   async load() {
     this.loading = this.loading || (async () => {
       this.run = await openRun(this.data);
-      this.viewport = new Viewport(this.run, { moved: () => this.#moved(), pointed: (event) => this.point(event), chosen: (event, second) => this.choose(event, second) });
+      this.viewport = new Viewport(this.run, {
+        moved: () => this.#moved(),
+        pointed: (event) => this.point(event),
+        chosen: (event, second) => this.choose(event, second),
+        draggedTo: (event) => this.#leaveStory(cursorAt(this.run.events, event)),
+        draggedCut: (cut) => cut.join() === this.cursor.cut.join() || this.#leaveStory(cursorOn(cut, this.cursor.cut)),
+      });
       this.minimap = new Minimap(this.run, this.viewport, (id) => { location.hash = `#${id}`; });
       this.minimap.root.addEventListener("pointerdown", () => this.showLanes(true), { capture: true });
       await pause();
@@ -114,12 +133,19 @@ export class Report {
     await this.load();
     if (this.served && this.run.events.part && named(view).length) await this.#fetch(named(view), () => true);
     this.#show(view);
-    await this.run.events.read();
+    this.run.state = await this.run.readState();
+    await this.#loadLines();
+    this.#setCursor(this.cursor);
     this.viewport?.paint();
-    this.point(-1);
     this.#explain();
     this.#list();
     await this.#charts();
+  }
+
+  /** Gives the pane the lines that belong to the current events, once. */
+  async #loadLines() {
+    this.run.loadingLines ??= this.lines?.load(this.data.lines, this.run);
+    await this.run.loadingLines;
   }
 
   /**
@@ -132,10 +158,12 @@ export class Report {
     const data = await fetch(`events?${query}`).then((response) => response.json()).catch(() => null);
     this.offline = !data;
     const run = data && await openRun(data);
-    await run?.events.read();
+    const state = await run?.readState();
     if (!run || !wanted() || !this.viewport) return false;
     this.asked = query;
-    Object.assign(this.run, run, { reach: null });
+    this.data = data;
+    Object.assign(this.run, run, { state, reach: null, loadingLines: null });
+    this.#loadLines().then(() => this.lines?.follow(this.cursor));
     this.viewport.axes.clear();
     this.viewport.found = this.query.trim() ? new Set(find(run.events, this.query).found) : null;
     return true;
@@ -198,8 +226,8 @@ export class Report {
   #resize() {
     const { viewport, article, picture } = /** @type {any} */ (this);
     const others = [picture, this.tabs, ...article.querySelectorAll(".head, .forks, .overview")].reduce((sum, part) => sum + part.offsetHeight, 0);
-    const room = matchMedia("(min-width: 900px)").matches ? article.clientHeight - others - 140 : 0.55 * innerHeight;
-    const least = Math.min(400, 150 + 32 * this.run.shown.length);
+    const room = matchMedia("(min-width: 900px)").matches ? article.clientHeight - others - 110 : 0.55 * innerHeight;
+    const least = Math.min(this.finding.steps.length ? 360 : 320, 150 + 32 * this.run.shown.length);
     viewport.root.style.height = `${Math.min(Math.max(least, room), viewport.maxHeight)}px`;
   }
 
@@ -211,21 +239,28 @@ export class Report {
     viewport.served = this.finding.server === undefined ? null : { step: this.finding.steps[this.finding.culprit], server: this.finding.server };
     viewport.axisName = view.get("axis") === "time" ? "time" : "order";
     viewport.laneSpec = this.lanes.value = view.get("lanes") || "";
-    viewport.setCut(null);
+    this.showsCut = false;
+    this.dock.state.logs.asked = this.finding.moment?.picture === "logs" ? this.finding.moment.index : null;
+    this.dock.state.logs.first = null;
     this.lanesChosen = view.has("tab") ? view.get("tab") === "lanes" : this.#hasCause() || (view.has("e") && !view.has("w"));
     this.#draw(this.finding.culprit);
+    viewport.setCut(this.given?.cut ?? null, this.given?.ignored);
     this.#resize();
     const [from, to] = (view.get("w") || "").split("~").map((name) => run.events.find(name));
     const chosen = run.events.find(view.get("e") || "");
+    const cursor = readCursor(run.events, view);
     if (from >= 0 && to >= 0) viewport.show(viewport.axis.x[from], viewport.axis.x[to]);
     else if (chosen >= 0) viewport.around(chosen);
+    else if (cursor && cursor.event >= 0) viewport.around(cursor.event);
     else viewport.fit();
     this.cone = chosen >= 0 ? cone(run.events, chosen) : null;
     this.#explain();
     this.second = run.events.find(view.get("and") || "");
     viewport.select(this.cone, this.second);
     this.#listen();
-    this.goTo((parseInt(view.get("step") || "", 10) || 0) - 1, false);
+    this.#selectStep((parseInt(view.get("step") || "", 10) || 0) - 1);
+    this.isRoaming = Boolean(cursor || this.cone);
+    this.#setCursor(cursor ?? this.#impliedCursor());
     viewport.paint();
     this.#annotate();
     this.minimap?.paint();
@@ -242,7 +277,8 @@ export class Report {
     const { viewport } = this;
     if (!viewport || this.tabs.hidden || chosen === this.lanesChosen) return;
     this.lanesChosen = chosen;
-    this.goTo(this.step, false);
+    this.#selectStep(this.step);
+    this.#setCursor(this.cursor);
     this.#resize();
     viewport.show(viewport.window[0], viewport.window[1]);
     viewport.paint();
@@ -268,20 +304,22 @@ export class Report {
       const event = run.events.find(name);
       return event < 0 ? -1 : story.findLastIndex((/** @type {number} */ each) => each === event || each === run.events.partner.get(event));
     };
+    let isDrawn = false;
     const data = { step, story, steps: finding.steps, stepOf, proven: finding.verdict !== "unknown", width: this.stage.parentElement?.clientWidth, phase: run.theme.phase, theme: run.theme, time: run.time, events: run.events,
       choose: (/** @type {string} */ name) => this.#pick(name),
       reveal: (/** @type {string} */ name) => {
-        this.showLanes(true);
-        if (run.events.find(name) >= 0) this.viewport?.around(run.events.find(name));
-        this.#pick(name);
+        const event = run.events.find(name);
+        const fault = run.faults.spans.find((/** @type {any} */ span) => span.start === event);
+        if (event >= 0) this.visit(event, fault ? fault.end ?? run.events.count - 1 : event);
       },
       setCut: (/** @type {Record<string, number>} */ cut, /** @type {string[]} */ ignored) => {
-        this.viewport?.setCut(cutOf(run.events, cut), new Set(ignored.map((name) => run.events.find(name))));
-        this.given = this.viewport?.cut?.join() ?? "";
-        return this.viewport?.crossing;
+        this.given = { cut: cutOf(run.events, cut), ignored: new Set(ignored.map((name) => run.events.find(name))) };
+        if (isDrawn) this.#leaveStory(cursorOn(this.given.cut)); // the user chose it in the picture
+        return crossing(run.events, this.given.cut, this.given.ignored);
       } };
-    this.given = "";
+    this.given = null;
     this.picture.replaceChildren(...(draw ? [draw(finding.moment, data)] : []));
+    isDrawn = true;
     const tab = this.picture.firstElementChild?.getAttribute("data-tab"); // a picture with a tab replaces the lanes
     this.tabs.hidden = !tab;
     this.stage.hidden = Boolean(tab) && !this.lanesChosen;
@@ -290,30 +328,104 @@ export class Report {
     [...this.tabs.children].forEach((each, k) => each.setAttribute("aria-pressed", String(Boolean(k) === this.lanesChosen)));
   }
 
-  /** Selects a step of the story. With -1 none is selected, and the picture shows the one that breaks the rule. @param {number} step @param {boolean} announce update the URL and scroll the step into view */
-  goTo(step, announce = true) {
-    if (!this.finding) return;
-    const { steps } = this.finding;
-    this.step = Math.max(-1, Math.min(steps.length - 1, step));
-    const { viewport } = /** @type {any} */ (this);
-    viewport.current = this.step;
-    this.items?.forEach((item, k) => item.classList.toggle("current", k === this.step));
+  /** With -1 no step is selected, and the picture shows the one that breaks the rule. @param {number} step */
+  #selectStep(step) {
+    this.step = Math.max(-1, Math.min(this.finding.steps.length - 1, step));
+    if (this.viewport) this.viewport.current = this.step;
+    this.items.forEach((item, k) => item.classList.toggle("current", k === this.step));
     this.#draw(this.step < 0 ? this.finding.culprit : this.step);
-    if (this.step >= 0 && announce) {
-      viewport.reveal(steps[this.step].event);
-      this.items?.[this.step]?.scrollIntoView({ block: "nearest" });
-    }
-    this.point(-1);
-    if (announce) this.changed();
   }
 
-  /** Shows an event's details. With -1, it shows the selected event or the current step. @param {number} event */
+  #clearSelection() {
+    this.cone = null;
+    this.second = -1;
+    this.viewport?.select(null, -1);
+    this.#explain();
+  }
+
+  /** Moves the cursor, and with it every panel. @param {import("./cursor.js").Cursor} cursor */
+  #setCursor(cursor) {
+    const viewport = /** @type {Viewport} */ (this.viewport);
+    if (cursor !== this.cursor) this.dock.pause();
+    this.cursor = cursor;
+    const isCut = cursor.event < 0 || this.showsCut;
+    viewport.cursor = isCut ? -1 : cursor.event;
+    viewport.setCut(isCut ? cursor.cut : this.given?.cut ?? null, this.given?.ignored);
+    this.dock.update();
+    this.lines?.follow(cursor);
+    this.point(-1);
+  }
+
+  /** Where the cursor is unless it was moved by itself: at the selected event or step, the finding, or the end. */
+  #impliedCursor() {
+    const { events } = this.run;
+    const { steps, culprit } = this.finding;
+    const selected = this.cone ?? steps[this.step];
+    if (!selected && this.given) return cursorOn(this.given.cut);
+    return cursorAt(events, (selected ?? steps.at(culprit))?.event ?? events.count - 1);
+  }
+
+  get #hasMovedCursor() {
+    const [now, implied] = [this.cursor, this.#impliedCursor()].map((one) => writeCursor(this.run.events, one).join());
+    return now !== implied;
+  }
+
+  /** Moves the cursor away from the selected step and events. @param {import("./cursor.js").Cursor} cursor */
+  #leaveStory(cursor) {
+    this.#clearSelection();
+    if (this.step >= 0) this.#selectStep(-1);
+    this.isRoaming = true;
+    this.#setCursor(cursor);
+  }
+
+  /** Moves the cursor to an event. @param {number} event @param {number} [since] the event after which changes are marked */
+  moveTo(event, since) {
+    if (!this.finding || !this.run.events.count) return;
+    const target = Math.max(0, Math.min(this.run.events.count - 1, event));
+    this.#leaveStory(cursorAt(this.run.events, target, since));
+    this.viewport?.reveal(target);
+  }
+
+  /** Zooms to an event, or to a period with the cursor at its end. @param {number} start @param {number} end */
+  visit(start, end) {
+    this.showLanes(true);
+    this.viewport?.around(start, end);
+    this.moveTo(end, start < end ? start : undefined);
+    if (start === end) this.choose(end, false);
+  }
+
+  /** Moves the cursor to a step of the story, or with -1 to the finding as a whole. @param {number} step */
+  goTo(step) {
+    this.#clearSelection();
+    this.#selectStep(step);
+    this.isRoaming = false;
+    this.#setCursor(this.#impliedCursor());
+    if (this.step >= 0) this.viewport?.reveal(this.cursor.event);
+    this.items[this.step]?.scrollIntoView({ block: "nearest" });
+    this.changed();
+  }
+
+  /** Takes one step: through the story, or through the events once the cursor has left it. @param {-1 | 1} direction */
+  advance(direction) {
+    if (this.isRoaming || !this.finding.steps.length) this.dock.step(direction);
+    else if (this.step < 0 && direction < 0) this.goTo(Infinity);
+    else this.goTo(Math.max(0, this.step + direction));
+  }
+
+  /** Clears the selection, and returns the cursor to the story if there is one. */
+  reset() {
+    if (this.finding.steps.length) this.goTo(this.step);
+    else this.choose(-1, false);
+  }
+
+  /** Shows an event's details. With -1, it shows the cursor's event or the current step. @param {number} event */
   point(event) {
     const { viewport, run, finding } = /** @type {any} */ (this);
     if (!run || !finding) return;
     const { steps } = finding;
     const step = steps[this.step < 0 ? finding.culprit : this.step];
-    const shown = event >= 0 ? event : this.cone ? this.cone.event : step ? step.event : -1;
+    const current = this.isRoaming ? this.cursor.event : step?.event ?? -1;
+    const shown = event >= 0 ? event : current;
     if (viewport.pointedAt !== event || event < 0) {
       viewport.pointedAt = event;
       viewport.draw();
@@ -332,7 +444,9 @@ export class Report {
     }
     viewport.select(this.cone, this.second);
     if (event >= 0) viewport.reveal(event);
-    this.point(-1);
+    const movesCursor = event >= 0 && this.second < 0;
+    this.isRoaming ||= movesCursor;
+    this.#setCursor(movesCursor ? cursorAt(run.events, event) : this.cursor);
     this.#explain();
     if (this.why.firstChild) this.why.scrollIntoView({ block: "nearest" });
     requestAnimationFrame(() => this.#annotate());
@@ -346,10 +460,10 @@ export class Report {
 
   /** Selects the next event of the same process, or the nearest one in the lane above or below. @param {number} along @param {number} across */
   walk(along, across) {
-    const { run, viewport, finding } = this;
+    const { run, viewport } = this;
     if (!run || !viewport?.scene) return;
     const { events } = run;
-    const from = this.cone?.event ?? finding.steps[finding.culprit]?.event ?? viewport.seen()[0];
+    const from = this.#cursorInView() ?? viewport.seen()[0];
     const lanes = viewport.scene.lanes.map((/** @type {any} */ lane) => lane.process);
     const own = events.lanes[lanes[lanes.indexOf(events.process[from]) + across]];
     if (!own?.length) return;
@@ -359,13 +473,22 @@ export class Report {
     this.details.setAttribute("aria-live", "polite");
   }
 
-  /** Toggles a cut through the middle of the view, or just after the selected event. */
+  /** The cursor's event, if the user or a story has put it there and it is in view. */
+  #cursorInView() {
+    const [first, last] = this.viewport?.seen() ?? [0, -1];
+    const { event } = this.cursor;
+    const isPlaced = this.isRoaming || this.finding.steps.length;
+    return isPlaced && first <= event && event <= last ? event : undefined;
+  }
+
+  /** Switches between a cursor and a cut. If it is out of view, it moves to the middle. */
   toggleCut() {
     const { viewport } = this;
     if (!viewport) return;
     const [from, to] = viewport.window;
-    const at = this.cone ? viewport.axis.x[this.cone.event] + 0.5 : (from + to) / 2;
-    viewport.setCut(viewport.cut ? null : at);
+    this.showsCut = viewport.cursor >= 0;
+    if (this.#cursorInView() === undefined) this.moveTo(viewport.axis.event((from + to) / 2));
+    else this.#setCursor(this.cursor);
   }
 
   /** @param {string} axis */
@@ -387,7 +510,7 @@ export class Report {
     const { viewport, run } = /** @type {any} */ (this);
     const hidden = viewport.scene?.hidden;
     this.legend.replaceChildren(legend(viewport.scene?.legend ?? [], this.finding?.verdict === "unknown" ? { wrong: "may break the rule" } : {}));
-    this.picture.style.visibility = this.given && this.given !== viewport.cut?.join() ? "hidden" : "";
+    this.picture.style.visibility = this.given && this.given.cut.join() !== viewport.cut?.join() ? "hidden" : "";
     const toggle = () => {
       viewport.all = !viewport.all;
       this.#arrange();
@@ -406,10 +529,14 @@ export class Report {
   }
 
   /** Highlights the matching events and goes to the next one. @param {string} query */
-  search(query) {
+  async search(query) {
     const { run, viewport } = /** @type {any} */ (this);
     if (!run) return "";
-    const { found, problem } = find(run.events, query);
+    const inEvents = find(run.events, query);
+    const inLines = await this.lines?.search(query) ?? { lines: 0, events: [] };
+    const found = [...new Set(inEvents.found.concat(inLines.events))].sort((a, b) => a - b);
+    const problem = inLines.lines ? "" : inEvents.problem;
+    if (inLines.lines && query.trim()) this.dock.showPane("Lines");
     if (found.length) this.showLanes(true);
     viewport.found = query.trim() ? new Set(found) : null;
     viewport.draw();
@@ -420,23 +547,25 @@ export class Report {
     this.hit = found.find((event) => event >= since) ?? found[0] ?? -1;
     if (found.length) {
       viewport.reveal(this.hit, true);
-      this.point(this.hit);
+      this.moveTo(this.hit);
     }
+    const lines = inLines.lines ? `, ${plural(inLines.lines, "line")}` : "";
     const among = run.events.part ? ` among the ${number(run.events.count)} in this report` : "";
-    return (found.length ? `${number(found.indexOf(this.hit) + 1)} of ${plural(found.length, "event")}` : "no event") + among;
+    return (found.length ? `${number(found.indexOf(this.hit) + 1)} of ${plural(found.length, "event")}` : "no event") + among + lines;
   }
 
   /** The view state that the URL holds besides the article. */
   view() {
     const { run, viewport } = /** @type {any} */ (this);
     const view = new URLSearchParams();
-    if (!run || !viewport) return view;
+    if (!run || !viewport || !this.finding) return view;
     if (this.step >= 0) view.set("step", String(this.step + 1));
     if (this.cone) view.set("e", run.events.name(this.cone.event));
     if (this.second >= 0) view.set("and", run.events.name(this.second));
     if (!this.tabs.hidden && this.lanesChosen !== this.#hasCause()) view.set("tab", this.lanesChosen ? "lanes" : "picture");
     if (viewport.axisName === "time") view.set("axis", "time");
     if (viewport.laneSpec) view.set("lanes", viewport.laneSpec);
+    if (this.#hasMovedCursor) for (const [name, value] of writeCursor(run.events, this.cursor)) view.set(name, value);
     if (run.events.count) view.set("w", viewport.seen().map((/** @type {number} */ event) => run.events.name(event)).join("~"));
     return view;
   }
@@ -445,7 +574,8 @@ export class Report {
     if (!this.finding || !this.viewport) return;
     this.run.theme = theme();
     this.viewport.broken = this.finding?.verdict === "unknown" ? this.run.theme.unknown : this.run.theme.violated;
-    this.goTo(this.step, false);
+    this.#selectStep(this.step);
+    this.#setCursor(this.cursor);
     this.#resize();
     this.viewport.paint();
     this.minimap?.paint();
@@ -455,5 +585,5 @@ export class Report {
 
 /** The events that a view names. @param {URLSearchParams} view */
 function named(view) {
-  return [...(view.get("w") || "").split("~"), view.get("e") || "", view.get("and") || ""].filter(Boolean);
+  return [...(view.get("w") || "").split("~"), view.get("e") || view.get("at") || "", view.get("and") || view.get("since") || ""].filter(Boolean);
 }

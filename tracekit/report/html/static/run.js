@@ -4,6 +4,7 @@
 import { readExplanations } from "./allowed.js";
 import { Events, FAULT } from "./events.js";
 import { integers, pause } from "./packing.js";
+import { openState } from "./state.js";
 import { theme } from "./theme.js";
 
 /** @param {any} data see `page.schema.json` */
@@ -22,7 +23,11 @@ export async function openRun(data) {
     const name = events.name(event);
     return `${data.show} ${option} ${quoted.get(events.process[event])?.replace(/0(?=.$)/, name.slice(name.lastIndexOf(":") + 1)) ?? name}`;
   };
-  return { events, command, shown, clients, partial: data.partial, time: data.time, inferred: data.inferred, show: data.show, faults: data.faults, theme: theme(), findings: data.findings, omitted: data.events.omitted,
+  /** @type {Promise<import("./state.js").State> | undefined} */
+  let state;
+  /** Unpacks the recorded fields and the state, once. The diagram can be drawn before that. */
+  const readState = () => (state ??= events.read().then(() => openState(data.state, events)));
+  return { events, readState, state: null, milestones: null, command, shown, clients, partial: data.partial, time: data.time, inferred: data.inferred, show: data.show, faults: data.faults, theme: theme(), findings: data.findings, omitted: data.events.omitted,
     phases: data.phases && (await phasesOf(data.phases, events)), holdings: await Promise.all(data.holdings.map(holdingsOf)), marks,
     explanations: await readExplanations(data.explanations) };
 }

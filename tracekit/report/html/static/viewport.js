@@ -7,6 +7,7 @@ import { FAULT_ROW, drawFaults, drawHoldings, drawPhases } from "./bands.js";
 import { el, shortened, timeText } from "./dom.js";
 import { drawCone, drawDensity, drawEvents, drawMessages, drawTooltip, placeOperations } from "./drawing.js";
 import { crossing, cutAt, drawCut, passes, reserveCut } from "./cut.js";
+import { drawCursor } from "./cursor.js";
 import { Labels } from "./labels.js";
 import { arrangeLanes, layout } from "./layout.js";
 import { path } from "./order.js";
@@ -25,8 +26,11 @@ export class Viewport {
   /** The user's choice of lanes; see `arrangeLanes`. */
   laneSpec = "";
   pending = 0;
-  /** Whether the pointer went down on the cut. Releasing it is then not a click. */
+  /** Whether the pointer went down on the cursor or the cut, and whether it then moved, so that it is not a click. */
+  grabbed = false;
   dragged = false;
+  /** The event that the cursor follows, or -1. */
+  cursor = -1;
   pointedAt = -1;
   broken = "";
   /** The operation that breaks the rule, and the process that responded. @type {{step: Step | undefined, server: number} | null} */
@@ -41,8 +45,6 @@ export class Viewport {
   path = [];
   /** @type {import("./cut.js").Cut | null} */
   cut = null;
-  /** Sends that are not part of the state. @type {Set<number>} */
-  ignored = new Set();
   /** The messages that cross the cut. @type {any} */
   crossing = null;
   /** The matches of the current search. @type {Set<number> | null} */
@@ -50,7 +52,8 @@ export class Viewport {
 
   /**
    * @param {any} run its events, phases, faults and time
-   * @param {{moved: () => void, pointed: (event: number) => void, chosen: (event: number, second: boolean) => void}} hooks
+   * @param {{moved: () => void, pointed: (event: number) => void, chosen: (event: number, second: boolean) => void,
+   *   draggedTo: (event: number) => void, draggedCut: (cut: import("./cut.js").Cut) => void}} hooks
    */
   constructor(run, hooks) {
     this.run = run;
@@ -66,7 +69,7 @@ export class Viewport {
     this.axisName = "order";
     this.axes = new Map();
     this.window = [0, 1];
-    this.zoom = d3.zoom().filter((/** @type {any} */ event) => !event.button && (event.type === "wheel" || !this.dragged)).on("zoom", (/** @type {any} */ { transform }) => {
+    this.zoom = d3.zoom().filter((/** @type {any} */ event) => !event.button && (event.type === "wheel" || !this.grabbed)).on("zoom", (/** @type {any} */ { transform }) => {
       const [from, to] = [this.#value(transform.invertX(this.left)), this.#value(transform.invertX(this.right))];
       this.window = [from, to];
       this.draw();
@@ -79,7 +82,7 @@ export class Viewport {
       event.stopImmediatePropagation();
       this.pan((event.deltaX || event.deltaY) / (this.right - this.left));
     }, { capture: true, passive: false });
-    this.#dragCut();
+    this.#listenForDrags();
     this.canvas.addEventListener("pointermove", (event) => this.hooks.pointed(event.buttons ? -1 : this.hit(event)));
     this.canvas.addEventListener("pointerleave", () => this.hooks.pointed(-1));
     this.canvas.addEventListener("click", (event) => this.dragged || this.hooks.chosen(this.hit(event), event.shiftKey));
@@ -169,10 +172,11 @@ export class Viewport {
     return this.show(Math.min(from - margin, ...near.map((x) => x - margin / 2)), to + margin);
   }
 
-  /** Shows an event with its neighbors. @param {number} event */
-  around(event) {
+  /** Shows an event, or a range of them, with its neighbors. @param {number} event @param {number} last */
+  around(event, last = event) {
     const { reach } = this.axis;
-    this.show(reach[Math.max(0, event - 40)], reach[Math.min(reach.length - 1, event + 40)]);
+    const margin = Math.max(40, Math.round((last - event) / 8));
+    this.show(reach[Math.max(0, event - margin)], reach[Math.min(reach.length - 1, last + margin)]);
   }
 
   whole() {
@@ -201,11 +205,10 @@ export class Viewport {
     else this.draw();
   }
 
-  /** Sets the cut: at an axis value, as given, or none. @param {number | import("./cut.js").Cut | null} value @param {Set<number>} ignored */
-  setCut(value, ignored = new Set()) {
-    this.ignored = ignored;
-    this.cut = typeof value === "number" ? cutAt(this.run.events, this.axis, value) : value;
-    this.crossing = this.cut && crossing(this.run.events, this.cut, ignored);
+  /** Sets the cut that is drawn, if any. @param {import("./cut.js").Cut | null} cut @param {Set<number>} ignored */
+  setCut(cut, ignored = new Set()) {
+    if (cut !== this.cut) this.crossing = cut && crossing(this.run.events, cut, ignored);
+    this.cut = cut;
     this.draw();
     this.hooks.moved();
   }
@@ -219,26 +222,33 @@ export class Viewport {
       && Math.abs(passes(this.scene, lane.process, /** @type {any} */ (this.cut)) - x) < 8);
   }
 
-  /** Dragging moves the cut in one lane, or the whole cut with Shift. */
-  #dragCut() {
+  /** @param {MouseEvent} pointer */
+  #isAtCursor(pointer) {
+    return this.cursor >= 0 && Boolean(this.scene) && Math.abs(this.scene.x(this.cursor) - pointer.offsetX) < 6;
+  }
+
+  /** Dragging moves the cursor, or the cut in one lane. With Shift it moves the whole cut. */
+  #listenForDrags() {
     /** @type {any} */
-    let held = null;
-    this.canvas.addEventListener("pointerdown", (event) => {
-      held = this.#laneAtCut(event);
-      this.dragged = Boolean(held);
-      if (held) this.canvas.setPointerCapture(event.pointerId);
+    let lane = null;
+    let origin = 0;
+    this.canvas.addEventListener("pointerdown", (pointer) => {
+      lane = this.#laneAtCut(pointer);
+      origin = pointer.offsetX;
+      this.grabbed = Boolean(lane) || this.#isAtCursor(pointer);
+      this.dragged = false;
+      if (this.grabbed) this.canvas.setPointerCapture(pointer.pointerId);
     });
-    this.canvas.addEventListener("pointerup", () => { held = null; });
-    this.canvas.addEventListener("pointermove", (event) => {
-      if (!held || !event.buttons || !this.cut) return;
+    this.canvas.addEventListener("pointermove", (pointer) => {
+      this.canvas.style.cursor = this.#laneAtCut(pointer) || this.#isAtCursor(pointer) ? "ew-resize" : "";
+      if (!this.canvas.hasPointerCapture(pointer.pointerId) || !this.grabbed) return;
+      this.dragged ||= Math.abs(pointer.offsetX - origin) > 2;
+      if (!this.dragged) return;
       const [from, to] = this.window;
-      const value = from + ((event.clientX - this.canvas.getBoundingClientRect().left - this.left) / (this.right - this.left)) * (to - from);
+      const value = from + ((pointer.offsetX - this.left) / (this.right - this.left)) * (to - from);
       const moved = cutAt(this.run.events, this.axis, value);
-      if (event.shiftKey) this.cut = moved;
-      else this.cut[held.process] = moved[held.process];
-      this.crossing = crossing(this.run.events, this.cut, this.ignored);
-      this.draw();
-      this.hooks.moved();
+      if (!lane || !this.cut) this.hooks.draggedTo(this.axis.event(value));
+      else this.hooks.draggedCut(pointer.shiftKey ? moved : this.cut.with(lane.process, moved[lane.process]));
     });
   }
 
@@ -358,6 +368,7 @@ export class Viewport {
     writePhases?.();
     writeHoldings();
     writeFaults();
+    if (this.cursor >= 0) drawCursor(s, this.cursor);
     drawMessages(s, shown, this.run.inferred);
     placeOperations(s, false).draw();
     ownOperations.draw();

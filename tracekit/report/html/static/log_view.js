@@ -1,0 +1,166 @@
+// @ts-check
+// Raft's logs side by side, as in the paper's figures: a box for each entry, with its term.
+
+import { button, el, shortened, traced } from "./dom.js";
+import { UNKNOWN } from "./state.js";
+
+/**
+ * @typedef {import("./cursor.js").Cursor} Cursor
+ * @typedef {import("./state.js").Logs} Logs
+ * @typedef {import("./state.js").Table} Table
+ * @typedef {{last: number, length: number, floor: number, commit: number, isSure: boolean}} Log last: NaN if unknown
+ */
+
+const WINDOW = 10;
+const MAX_TERMS = 6;
+const NO_ENTRY = -2;
+const UNKNOWN_ENTRY = -1;
+
+export class LogView {
+  /** The index that the open finding is about. @type {number | null} */
+  asked = null;
+  /** The first index that the user chose to see. Otherwise the view follows the cursor. @type {number | null} */
+  first = null;
+  showsCommands = false;
+
+  /** @param {() => void} redraw */
+  constructor(redraw) {
+    this.redraw = redraw;
+  }
+
+  /** @param {Table} table @param {Cursor} cursor @param {number[]} processes @param {number} key @param {any} theme */
+  draw(table, cursor, processes, key, theme) {
+    const tree = /** @type {Logs} */ (table.logs);
+    const now = processes.map((process) => readLog(tree, cursor.cut, process, key));
+    const before = processes.map((process) => readLog(tree, cursor.before, process, key));
+    const longest = Math.max(1, ...now.map((log) => log.length));
+    const first = this.#chooseFirst(longest);
+    const count = Math.min(WINDOW, Math.max(longest, this.asked ?? 0) - first + 1);
+    const entries = now.map((log) => readEntries(tree, log, first, count));
+    const oldEntries = before.map((log) => readEntries(tree, log, first, count));
+
+    const columns = Array.from({ length: count }, (_, offset) => {
+      const index = first + offset;
+      const draw = (/** @type {number} */ process) => {
+        const row = processes.indexOf(process);
+        const cell = this.#drawEntry(tree, entries[row][offset], index <= now[row].commit, theme);
+        cell.classList.toggle("rewritten", entries[row][offset] !== oldEntries[row][offset]);
+        cell.classList.toggle("asked", index === this.asked);
+        return cell;
+      };
+      return { heading: el("span", { class: "index" }, index), name: `entry ${index}`, draw };
+    });
+    const summarize = (/** @type {number} */ process) => {
+      const text = describeLog(tree, now[processes.indexOf(process)]);
+      return el("td", { class: "muted" }, traced(text, "value"));
+    };
+    columns.push({ heading: el("span", {}, "whole log"), name: "log", draw: summarize });
+    const footer = el("p", { class: "log-tools" }, this.#drawTools(first), this.#drawProgress(before, now, cursor));
+    return { columns, footer };
+  }
+
+  /** @param {number} longest */
+  #chooseFirst(longest) {
+    const atEnd = longest - WINDOW + 1;
+    const aroundFinding = this.asked === null ? atEnd : this.asked - WINDOW / 2;
+    return Math.max(1, Math.min(atEnd, this.first ?? aroundFinding));
+  }
+
+  /** @param {Logs} tree @param {number} entry @param {boolean} isCommitted @param {any} theme */
+  #drawEntry(tree, entry, isCommitted, theme) {
+    if (entry === NO_ENTRY) return el("td", { class: "slot" });
+    if (entry === UNKNOWN_ENTRY) {
+      const title = "The recording does not show this entry";
+      return el("td", { class: "slot" }, el("div", { class: "entry value not-known", title }, UNKNOWN));
+    }
+    const term = tree.term[entry];
+    const command = tree.command(entry) ?? "";
+    const title = `Entry ${tree.index[entry]}, term ${term}${isCommitted ? ", committed" : ""}\n${command}`;
+    const box = el("div", { class: "entry", style: `--phase: ${theme.phase(term)}`, title },
+      el("span", { class: "value" }, `t${term}`), this.showsCommands && traced(shortened(command, 28), "command"));
+    box.classList.toggle("committed", isCommitted);
+    return el("td", { class: "slot" }, box);
+  }
+
+  /** @param {number | null} first */
+  #scrollTo(first) {
+    this.first = first;
+    this.redraw();
+  }
+
+  /** @param {number} first */
+  #drawTools(first) {
+    const onkeydown = (/** @type {any} */ key) => {
+      if (key.key === "Enter") this.#scrollTo(parseInt(key.target.value, 10) || null);
+    };
+    const toggleCommands = () => {
+      this.showsCommands = !this.showsCommands;
+      this.redraw();
+    };
+    return [
+      button("‹", () => this.#scrollTo(first - WINDOW), { "aria-label": "Earlier entries" }),
+      el("input", { value: first, inputmode: "numeric", "aria-label": "First entry shown", onkeydown }),
+      button("›", () => this.#scrollTo(first + WINDOW), { "aria-label": "Later entries" }),
+      this.first !== null && button("follow", () => this.#scrollTo(null), { "aria-label": "Follow the cursor" }),
+      button("commands", toggleCommands, { "aria-label": "Show commands", "aria-pressed": String(this.showsCommands) }),
+      el("span", { class: "muted" }, "t2: term 2. Dashed: not known to be committed."),
+    ];
+  }
+
+  /** Names the entries that no server knew to be committed before. @param {Log[]} before @param {Log[]} now @param {Cursor} cursor */
+  #drawProgress(before, now, cursor) {
+    const [from, to] = [before, now].map((logs) => Math.max(0, ...logs.map((log) => log.commit)));
+    if (to > from) {
+      const text = `Newly committed: ${to > from + 1 ? "entries" : "entry"} ${formatRange(from + 1, to)}`;
+      return button(text, () => this.#scrollTo(from + 1), { class: "changed progress", "aria-label": text });
+    }
+    const isPeriod = cursor.since < cursor.event - 1;
+    return isPeriod && el("b", { class: "progress" }, "No new commit is recorded in this period.");
+  }
+}
+
+/** @param {Logs} tree @param {import("./cut.js").Cut} cut @param {number} process @param {number} key @returns {Log} */
+function readLog(tree, cut, process, key) {
+  const read = (/** @type {import("./state.js").Series} */ series) => Number(series.read(cut, process, key));
+  const last = read(tree.last);
+  return {
+    last,
+    length: tree.index[last] ?? 0,
+    floor: read(tree.floor),
+    commit: read(tree.committed) || 0,
+    isSure: read(tree.isSure) === 1 && !Number.isNaN(last),
+  };
+}
+
+/** @param {Logs} tree @param {Log} log @param {number} first @param {number} count */
+function readEntries({ parent, index, term }, log, first, count) {
+  const isPastEnd = (/** @type {number} */ offset) => log.isSure && first + offset > log.length;
+  const entries = Array.from({ length: count }, (_, offset) => (isPastEnd(offset) ? NO_ENTRY : UNKNOWN_ENTRY));
+  for (let entry = log.last; index[entry] >= Math.max(first, log.floor); entry = parent[entry]) {
+    if (index[entry] < first + count && term[entry] >= 0) entries[index[entry] - first] = entry;
+  }
+  return entries;
+}
+
+/** Describes a log by its runs of equal terms: `1-4 t1, 5 t3`. @param {Logs} tree @param {Log} log */
+function describeLog(tree, log) {
+  if (Number.isNaN(log.last)) return UNKNOWN;
+  const runs = [];
+  let entry = log.last;
+  let end = log.length;
+  while (end >= log.floor && runs.length < MAX_TERMS) {
+    const term = tree.term[entry] >= 0 ? `t${tree.term[entry]}` : UNKNOWN;
+    entry = tree.previousRun[entry];
+    const begin = Math.max(log.floor, tree.index[entry] + 1);
+    runs.unshift(`${formatRange(begin, end)} ${term}`);
+    end = begin - 1;
+  }
+  if (end > 0) runs.unshift(`${formatRange(1, end)} ${end < log.floor ? UNKNOWN : "…"}`);
+  const text = runs.join(", ") || "empty";
+  return log.isSure ? text : `${text} (may have changed)`;
+}
+
+/** @param {number} first @param {number} last */
+function formatRange(first, last) {
+  return first === last ? String(first) : `${first}-${last}`;
+}

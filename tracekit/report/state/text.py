@@ -1,0 +1,175 @@
+"""Prints the state of every process after an event, as the report's state panel shows it."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, Rows, order_by
+from tracekit.base.words import clean, count, shorten
+from tracekit.execution import Execution
+from tracekit.report.state.model import ALL_KEYS, NEVER, Lifetimes, LogTree, Series, StateTable, Values
+from tracekit.report.state.tables import find_outages, state_tables
+from tracekit.vocabulary.state import NOTHING, UNKNOWN
+
+MAX_PROCESSES = 40
+MAX_ITEMS = 12
+MAX_TERMS = 6
+MAX_VALUE_LENGTH = 60
+LEGEND = f"* changed by this event   {UNKNOWN} unknown   {NOTHING} nothing recorded"
+
+
+class GlobalState:
+    """The state after all events up to one position of a causal order.
+
+    position: shape (n,): each row's position in that order.
+    """
+
+    def __init__(self, execution: Execution, position: Rows, last: int) -> None:
+        self.trace = execution.trace
+        self.position = position
+        self.includes = position <= last
+
+    def read_columns(self, table: StateTable, keys: Sequence[int], process: int) -> Iterator[tuple[str, str]]:
+        """One row of a table: the heading and the text of each cell."""
+        for series in table.series:
+            if not series.is_keyed:
+                yield series.name, self.read(series, process)
+        for key in keys:
+            title = "" if key == ALL_KEYS else f"{table.keys.word} {table.keys.names.at(key)}: ".lstrip()
+            for series in table.series:
+                if series.is_keyed:
+                    yield title + series.name, self.read(series, process, key)
+            if table.logs:
+                yield f"{title}log", self._describe_log(table.logs, process, key)
+        for lifetimes in table.lifetimes:
+            yield lifetimes.name, self._list_items(lifetimes, process)
+
+    def read(self, series: Series, process: int, key: int = ALL_KEYS) -> str:
+        """A variable's value."""
+        applies = (series.keys == key) | (series.keys == ALL_KEYS)
+        applies &= self.includes[series.rows] & (self.trace.process[series.rows] == process)
+        assignments = np.flatnonzero(applies)
+        if not len(assignments):
+            return series.initially
+        return _format_value(series.values, assignments[-1]) or UNKNOWN
+
+    def sort_by_recency(self, labels: Int64, rows: Rows) -> list[int]:
+        """The distinct labels of some events: first those that occurred last, and finally those still to come."""
+        position = self.position[rows]
+        ordered = labels[order_by(np.where(self.includes[rows], -position, position))]
+        _, first = np.unique(ordered, return_index=True)
+        return [int(label) for label in ordered[np.sort(first)]]
+
+    def _list_items(self, lifetimes: Lifetimes, process: int) -> str:
+        has_ended = (lifetimes.end != NEVER) & self.includes[lifetimes.end]
+        items = np.flatnonzero((lifetimes.owner == process) & self.includes[lifetimes.begin] & ~has_ended)
+        labels = [_format_label(lifetimes, item) for item in items[-MAX_ITEMS:]]
+        if len(items) > MAX_ITEMS:
+            labels.append(f"and {len(items) - MAX_ITEMS:,} more")
+        return ", ".join(labels) or NOTHING
+
+    def _describe_log(self, logs: LogTree, process: int, key: int) -> str:
+        """Describes a log by its runs of equal terms: ``1-4 t1, 5 t3``."""
+        last = self.read(logs.last, process, key)
+        if last == UNKNOWN:
+            return UNKNOWN
+        entry = int(last)
+        floor = int(self.read(logs.floor, process, key))
+        end = int(logs.index[entry])
+        runs = []
+        while end >= floor and len(runs) < MAX_TERMS:
+            term = f"t{logs.term[entry]}" if logs.term[entry] >= 0 else UNKNOWN
+            entry = int(logs.previous_run[entry])
+            begin = max(floor, int(logs.index[entry]) + 1)
+            runs.append(f"{_format_range(begin, end)} {term}")
+            end = begin - 1
+        if end > 0:
+            runs.append(f"{_format_range(1, end)} {UNKNOWN if end < floor else '…'}")
+        text = ", ".join(reversed(runs)) or "empty"
+        return text if self.read(logs.is_sure, process, key) == "1" else f"{text} (may have changed)"
+
+
+def format_state(execution: Execution, position: Rows, row: int, width: int) -> str:
+    """All tables after the event in a row. `position` is as for `GlobalState`."""
+    now = GlobalState(execution, position, position[row])
+    before = GlobalState(execution, position, position[row] - 1)
+    outages = find_outages(execution)
+    tables = [_format_table(table, now, before, outages, row, width) for table in execution.derive(state_tables)]
+    if not tables:
+        return "This run records no state: its events have no fields besides their names and times."
+    return "\n\n".join([*tables, LEGEND])
+
+
+def _format_table(
+    table: StateTable, now: GlobalState, before: GlobalState, outages: Series, row: int, width: int
+) -> str:
+    all_keys = _rank_keys(table, now, row)
+    keys = sorted(all_keys[: table.shown_keys]) or [ALL_KEYS]
+    processes = _choose_processes(table, now)
+
+    lines = [[table.title, *(heading for heading, _ in now.read_columns(table, keys, processes[0]))]]
+    for process in processes:
+        name = now.trace.processes[process]
+        cells = [f"{name} (down)" if now.read(outages, process) == "true" else name]
+        pairs = zip(now.read_columns(table, keys, process), before.read_columns(table, keys, process), strict=True)
+        cells += [text if text == old else f"{text} *" for (_, text), (_, old) in pairs]
+        lines.append(cells)
+
+    text = _align([[clean(cell) for cell in cells] for cells in lines], width)
+    hidden = {"process": len(table.processes) - len(processes), "key": len(all_keys) - len(keys)}
+    notes = [f"and {count(number, f'more {noun}')}; --browser has all" for noun, number in hidden.items() if number > 0]
+    return "\n".join([text, *notes])
+
+
+def _rank_keys(table: StateTable, now: GlobalState, row: int) -> list[int]:
+    """The keys that are ever assigned: the event's own, and then those that changed last."""
+    assigned = (*table.series, table.logs.last) if table.logs else table.series
+    rows = np.concatenate([now.position[:0], *(series.rows[series.keys != ALL_KEYS] for series in assigned)])
+    keys = now.sort_by_recency(table.keys.of_row[rows], rows)
+    return sorted(keys, key=lambda key: key != table.keys.of_row[row])
+
+
+def _choose_processes(table: StateTable, now: GlobalState) -> list[int]:
+    members = set(table.processes.tolist())
+    if len(members) <= MAX_PROCESSES:
+        return sorted(members)
+    recent = now.sort_by_recency(now.trace.process.astype(np.int64), np.arange(len(now.trace)))
+    return sorted([process for process in recent if process in members][:MAX_PROCESSES])
+
+
+def _align(lines: Sequence[Sequence[str]], width: int) -> str:
+    """Aligns a table. Columns that do not fit continue below, after the first column again."""
+    widths = [max(map(len, column)) + 2 for column in zip(*lines, strict=True)]
+    blocks = [[0]]
+    for column in range(1, len(widths)):
+        used = sum(widths[other] for other in blocks[-1])
+        if len(blocks[-1]) > 1 and used + widths[column] - 2 > width:
+            blocks.append([0])
+        blocks[-1].append(column)
+
+    def format_line(cells: Sequence[str], block: Sequence[int]) -> str:
+        return "".join(cells[column].ljust(widths[column]) for column in block).rstrip()
+
+    return "\n\n".join("\n".join(format_line(cells, block) for cells in lines) for block in blocks)
+
+
+def _format_value(values: Values, at: int) -> str:
+    """The text of a value, or an empty string if there is none."""
+    index = int(values.index[at])
+    if index < 0:
+        return ""
+    value = values.column.at(index)
+    text = value if isinstance(value, str) else json.dumps(value, ensure_ascii=False, separators=(",", ":"))
+    return shorten(text, MAX_VALUE_LENGTH) or "none"
+
+
+def _format_label(lifetimes: Lifetimes, item: int) -> str:
+    phrases = ((phrase, _format_value(phrase.values, item)) for phrase in lifetimes.label)
+    return " ".join(phrase.before + value + phrase.after for phrase, value in phrases if value) or UNKNOWN
+
+
+def _format_range(first: int, last: int) -> str:
+    return str(first) if first == last else f"{first}-{last}"
