@@ -18,7 +18,7 @@ def known_values(drawn, server, line=10**9):
     values = {}
     for row in drawn.program_order.rows.tolist():
         fields = trace.fields(row)
-        is_own = trace.processes[trace.process[row]] == server
+        is_own = trace.processes[trace.process[row]].removesuffix(" (log)") == server
         if not is_own or fields.get("name") != "replica.deliver" or fields["line"] > line:
             continue
         if "key" not in fields:
@@ -97,7 +97,7 @@ def searched(tmp_path_factory):
         ("expired key=user:1 value=100", None, 101),
         ("applied user:1=102 user:2=101", None, None),
         ("applied 3 entries", None, None),
-        ("installed snapshot from n2", None, None),
+        ("installed snapshot path=/data/7", None, None),
         ("restarted", None, None),
         ("restart: done", None, None),
     ],

@@ -7,7 +7,6 @@ from collections.abc import Collection
 from enum import IntEnum
 
 from tracekit.formats.leftovers import has_words, signs_in
-from tracekit.inputs.mentions import KEY_LABELS, labelled
 from tracekit.inputs.server_line import SPEAKER, Stage, stage_of
 
 KEY, VALUE = "\x01", "\x02"
@@ -15,6 +14,7 @@ KEY, VALUE = "\x01", "\x02"
 LEADERSHIP, NETWORK, OUTAGE = TOPICS = ("leadership", "network", "crash, pause or restart")
 """What a line may be about. Words alone do not prove what happened, so the line itself is always shown too."""
 _JSON_LABEL = re.compile(r'"[^"]*"\s*:')
+_KEY_LABEL = re.compile(r'\bkey(?:=|":)')
 
 
 class Effect(IntEnum):
@@ -34,7 +34,7 @@ def read_effect(message: str, servers: Collection[str]) -> Effect:
     """What a message, with `KEY` and `VALUE` in it, means for the server's data."""
     stage = stage_of(message, servers)
     words = re.sub(r"[\w.-]+=", " ", _JSON_LABEL.sub(" ", message))
-    if KEY not in message and labelled(KEY_LABELS).search(message):
+    if KEY not in message and _KEY_LABEL.search(message):
         return Effect.NONE  # It is about a key that no client used.
     if has_words(words, "@servers.loses @kinds.crash @servers.restarts"):
         return Effect.UNCLEAR

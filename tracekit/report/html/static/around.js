@@ -20,7 +20,7 @@ export function drawAround(s, around) {
       const lines = [shortened(label, letters)];
       const place = labels.place(lines, placesBeside(x, lane.wire, labels.widthOf(lines)), LINE);
       if (!place) continue;
-      labels.backed(lines, place, LINE, colours.future, colours.panel);
+      labels.backed(lines, place, LINE, colours.pink, colours.panel);
       break;
     }
   }
@@ -28,7 +28,7 @@ export function drawAround(s, around) {
 
 /** @param {import("./drawing.js").Scene} s @param {number} x @param {number} y */
 function drawDiamond({ pen, colours }, x, y) {
-  pen.fillStyle = colours.future;
+  pen.fillStyle = colours.pink;
   pen.beginPath();
   pen.moveTo(x - RADIUS, y);
   pen.lineTo(x, y - RADIUS);
