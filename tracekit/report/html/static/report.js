@@ -272,7 +272,8 @@ export class Report {
 
   /** Only the lanes show what servers did, so they come first if the story has a cause. */
   #hasCause() {
-    return this.finding.steps.some((/** @type {any} */ step) => step.cause);
+    const hasMarks = (this.finding.around ?? []).some((/** @type {any} */ mark) => mark.label);
+    return hasMarks || this.finding.steps.some((/** @type {any} */ step) => step.cause);
   }
 
   /** Chooses between the lanes and a picture of the same events. @param {boolean} chosen */
