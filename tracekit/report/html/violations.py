@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from tracekit.analysis.causes import explained
+from tracekit.analysis.causes import explain
 from tracekit.execution import Execution
 from tracekit.registry import checks
-from tracekit.results import CheckResult
+from tracekit.results import CheckResult, Violation
 
 LISTED, MAX_ADDED = 100, 200
 """How many violations of a check are listed, and how many are added for all checks of a run together."""
@@ -26,30 +26,31 @@ def list_violations(results: Sequence[CheckResult], execution: Execution) -> lis
     budget_s = min(options.budget_s, BUDGET_S)
     again = Execution(trace, replace(options, listed=max(LISTED, options.listed), list_repeats=True, budget_s=budget_s))
     cut_short = sorted(filter(_is_cut_short, results), key=lambda check: (not check.required, check.position))
-    longer = {}
+    longer = []
     room = MAX_ADDED
     for check in cut_short[: MAX_EVENTS // max(len(trace), 1)]:
-        if room > 0:
-            longer[check.check] = _list_more(check, again, room)
-            room -= len(longer[check.check].violations) - len(check.violations)
-    return [longer.get(check.check, check) for check in results]
+        added = _find_more(check, again)[:room] if room else []
+        if added:
+            longer.append(replace(check, violations=(*check.violations, *added)))
+            room -= len(added)
+    by_name = {check.check: check for check in explain(longer, execution)}
+    return [by_name.get(check.check, check) for check in results]
 
 
 def _is_cut_short(check: CheckResult) -> bool:
     return 0 < len(check.violations) < min(check.violations_total, LISTED) and check.check in checks()
 
 
-def _list_more(check: CheckResult, execution: Execution, room: int) -> CheckResult:
-    """Adds up to `room` violations, if a second run of the check agrees with the first."""
+def _find_more(check: CheckResult, execution: Execution) -> list[Violation]:
+    """The violations that a second run of a check adds, if it agrees with the first."""
     again = checks()[check.check].run(execution, execution.options)
     more = list(again.violations)
     for known in check.violations:
         same = next((at for at, one in enumerate(more) if one.events == known.events), None)
         if same is None:
-            return check
+            return []
         del more[same]
-    if again.violations_total != check.violations_total or not more:
-        return check
+    if again.violations_total != check.violations_total:
+        return []
     broken = check.violations[0].broken_assumption  # It is the same for all violations of a check.
-    added = [replace(one, broken_assumption=broken) for one in more[:room]]
-    return explained(replace(check, violations=(*check.violations, *added)), execution)
+    return [replace(one, broken_assumption=broken) for one in more]
