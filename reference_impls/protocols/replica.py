@@ -214,7 +214,9 @@ class Replica:
     def _deliver(self, update: Update) -> None:
         self._effects.append(Persist({}, len(self.log) + 1, (update,)))
         self._take(update)
-        self._effects.append(Note({"replica.update": update.id}, "replica.deliver"))
+        key = update.command.key
+        fields = {"replica.update": update.id, "replica.key": key, "replica.value": self.read(key) or "null"}
+        self._effects.append(Note(fields, "replica.deliver"))
 
     def _take(self, update: Update) -> None:
         """Applies an update, for the first time or during replay after a crash."""

@@ -25,6 +25,11 @@ FIELDS = (
         "The replica that served a client's operation, recorded with the response. If absent, each client is assumed "
         "to use its own replica.",
     ),
+    Field("replica.key", Type.TEXT_OR_INT, "The key that replica.value is about."),
+    Field(
+        "replica.value", Type.TEXT_OR_INT,
+        "The value that the replica holds for that key after the event. Reports show it, and no check reads it.",
+    ),
 )  # fmt: skip
 
 EVENTS = {
@@ -52,6 +57,7 @@ EXPECTED = (name_with("replica.update", "replica.digest"),)
 
 _RESET = Assignment(at=("replica.reset",))
 _VALUE = (
+    Assignment("replica.value"),
     Assignment("value", ("replica.deliver",), on_receipt=True),
     Assignment(at=("replica.deliver",), on_receipt=True),
     _RESET,
@@ -59,9 +65,9 @@ _VALUE = (
 STATE = State(
     "Replicas",
     (
+        Variable("value", _VALUE),
         Variable("last update", (*latest("replica.update", "replica.deliver"), _RESET), NOTHING, is_keyed=False),
         Variable("last digest", (*latest("replica.digest"), _RESET), is_keyed=False),
-        Variable("value", _VALUE),
     ),
     key="key",
 )

@@ -101,6 +101,8 @@ class AbdNode:
         if message.new.tag > self.stored.get(message.key, INITIAL).tag:
             self.stored[message.key] = message.new
             self._effects.append(Persist({"stored": dict(self.stored)}))
+            # As the first effect, the note is part of the event that caused this step.
+            self._effects.insert(0, Note({"replica.key": message.key, "replica.value": message.new.value}))
         self._send(sender, Acknowledge(message.operation, message.new.tag))
 
     # The coordinator: every operation is two rounds, each of which waits for a majority

@@ -53,7 +53,8 @@ def logs_at(logs: Logs, positions: Sequence[int], facts: Mapping[str, Any]) -> d
     indexes = np.arange(first, focus + AFTER + 1)
     steps = [[_log(logs, p, _state(raft, at, p), indexes) for p in servers] for at in positions]
     shown = [log for step in steps for log in step]
-    longest = max(sum(term is not None for term in log["terms"]) for log in shown)
+    lengths = (sum(term is not None for term in log["terms"]) for log in shown if log["term"] is not None)
+    longest = max(lengths, default=len(indexes))
     for log in shown:
         log["terms"] = log["terms"][: max(1, longest)]
     return {"picture": "logs", "first": first, "index": None if index is None else focus, "steps": steps}
@@ -73,7 +74,7 @@ def _log(logs: Logs, process: int, at: int, indexes: np.ndarray[Any, Any]) -> di
     raft = logs.raft
     name = raft.names[process]
     if at < 0:
-        return {"process": name, "term": None, "leads": False, "commit": 0, "terms": [None] * len(indexes)}
+        return {"process": name, "term": None, "leads": False, "commit": 0, "terms": [-1] * len(indexes)}
     entries = logs.entries(np.full(len(indexes), at), indexes)
     terms = logs.term_of(entries)
     return {

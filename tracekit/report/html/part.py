@@ -60,7 +60,7 @@ def part_of(execution: Execution, most: int, named: Iterable[str], asked: Iterab
     stretches = np.flatnonzero(np.diff(included, prepend=False, append=False)).reshape(-1, 2)
     stretches[:, 1] -= 1
     by_row = included[numbering.position]
-    entering = _last_events_before(execution, stretches[:, 0])[: most // 5]
+    entering = _last_events_before(execution, stretches[:, 0])
     for rows in (entering, *_other_ends(execution, by_row), *_landmarks(execution, most // 5)):
         included[numbering.position[rows]] = True
     return Part(numbering.rows[included], numbering.rows[stretches])
@@ -71,7 +71,8 @@ def _notable_positions(execution: Execution, room: int) -> Rows:
     position, changes = execution.derive(Numbering).position, execution.derive(phase_changes)
     rows = [execution.derive(fault_rows), *([changes.rows[changes.leads]] if changes else [])]
     centres: Rows = np.unique(np.concatenate([[0, len(position) - 1], position[np.concatenate(rows)]]))
-    return centres[:: 1 + len(centres) * MIN_STRETCH // room]
+    cost = max(MIN_STRETCH, 4 * len(execution.trace.processes))  # A stretch also needs an event of each process.
+    return centres[:: 1 + len(centres) * cost // room]
 
 
 def _last_events_before(execution: Execution, starts: Rows) -> Rows:

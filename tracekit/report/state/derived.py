@@ -25,6 +25,8 @@ def with_derived_fields(execution: Execution) -> Trace:
     derived: dict[str, AnyColumn | None] = {}
     if AMOUNT in trace:
         derived[BALANCE] = _derive_balances(execution)
+    if stored := trace.get("replica.key"):  # Replicas and their clients share the keys.
+        derived["key"] = _fill_absent(trace.get("key"), stored.to_arrow().cast(pa.string()))
     if any(name.startswith("lock.") for name in trace.names):
         own_names = pa.array(trace.processes).take(trace.process)
         derived["lock.holder"] = _fill_absent(trace.get("lock.holder"), own_names)

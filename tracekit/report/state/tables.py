@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 
 import numpy as np
 
@@ -38,8 +38,10 @@ CLOCKS = State(
 def state_tables(execution: Execution) -> list[StateTable]:
     """All tables that have a row, the most specific first. Get them through `execution.derive`. O(n log n)."""
     trace = with_derived_fields(execution)
-    states = (*_find_declared_states(trace), CALLS, _declare_other_fields(execution.trace), CLOCKS)
-    tables = (_build_table(state, execution, trace) for state in states)
+    declared = {domain: _build_table(state, execution, trace) for domain, state in _find_declared_states(trace)}
+    covered = [domain for domain, table in declared.items() if len(table.processes)]
+    general = (CALLS, _declare_other_fields(execution.trace, covered), CLOCKS)
+    tables = (*declared.values(), *(_build_table(state, execution, trace) for state in general))
     return [table for table in tables if len(table.processes)]
 
 
@@ -52,19 +54,21 @@ def find_outages(execution: Execution) -> Series:
     return drop_repeats(Series("down", rows, np.full(len(rows), ALL_KEYS), Values(Column(crashes), rows), ""), trace)
 
 
-def _find_declared_states(trace: Trace) -> Iterator[State]:
+def _find_declared_states(trace: Trace) -> Iterator[tuple[str, State]]:
     used = {name.partition(".")[0] for name in (*trace.names, *trace.columns)}
     for domain, vocabulary in vocabularies().items():
         if vocabulary.state and domain in used:
-            yield vocabulary.state
+            yield domain, vocabulary.state
 
 
-def _declare_other_fields(trace: Trace) -> State:
+def _declare_other_fields(trace: Trace, covered: Container[str]) -> State:
+    """The user's own fields, and those of the domains that have no table."""
+
     def is_other(field: str) -> bool:
         if find_field(field) is None:
             return True
         domain = field.partition(".")[0]
-        return field not in FIELD and domain not in NOT_STATE and vocabularies()[domain].state is None
+        return field not in FIELD and domain not in NOT_STATE and domain not in covered
 
     fields = list(filter(is_other, trace.columns))
     title = "Latest values" if len(fields) <= MAX_FIELDS else f"Latest values of {MAX_FIELDS} of {len(fields)} fields"

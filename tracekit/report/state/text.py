@@ -79,7 +79,7 @@ class GlobalState:
         entry = int(last)
         floor = int(self.read(logs.floor, process, key))
         end = int(logs.index[entry])
-        runs = []
+        runs: list[str] = []
         while end >= floor and len(runs) < MAX_TERMS:
             term = f"t{logs.term[entry]}" if logs.term[entry] >= 0 else UNKNOWN
             entry = int(logs.previous_run[entry])

@@ -128,12 +128,13 @@ def _gather_values(assignments: Sequence[Assignment], choice: Int64, trace: Trac
         return Values(trace.columns[first.field], np.where(is_first, rows, -1))
 
     # Values from several sources may differ in type, so they become text.
-    pieces = []
+    pieces: list[pa.Array] = []
     index = np.full(len(rows), -1)
     for assignment, is_chosen in used:
         piece = pa.array([assignment.text])
         if column := trace.get(assignment.field):
             piece = column.take(rows[is_chosen]).to_arrow().cast(pa.string())
-        index[is_chosen] = sum(map(len, pieces)) + np.arange(len(piece))
+        offset: int = sum(map(len, pieces))
+        index[is_chosen] = offset + np.arange(len(piece))
         pieces.append(piece)
     return Values(from_arrow(pa.concat_arrays(pieces)), index)

@@ -32,6 +32,24 @@ export function lastEvent(events, cursor) {
   return events.lanes.reduce((last, lane, process) => Math.max(last, lane[cursor.cut[process] - 1] ?? -1), -1);
 }
 
+/** Whether a page with part of a run lacks the events around this one. @param {Events} events @param {number} event */
+export function isInGap({ part, count }, event) {
+  if (!part || event < 0 || event === count - 1) return false;
+  const bound = search(part.stretches, event);
+  return bound % 2 === 0 && part.stretches[bound] !== event;
+}
+
+/** In a gap, only the state of the event's own process is known. @param {Events} events @param {Cursor} cursor @returns {Cursor} */
+export function withoutGaps(events, cursor) {
+  const keepKnown = (/** @type {Cut} */ cut, /** @type {number} */ event) => {
+    if (!isInGap(events, event)) return cut;
+    return cut.map((count, process) => (process === events.process[event] ? count : -1));
+  };
+  const cut = keepKnown(cursor.cut, cursor.event);
+  const isComparable = cut === cursor.cut && !isInGap(events, cursor.since);
+  return isComparable ? cursor : { ...cursor, cut, before: cut, since: cursor.event - 1 };
+}
+
 /** The cursor as parameters of a URL. @param {Events} events @param {Cursor} cursor @returns {[string, string][]} */
 export function writeCursor(events, { event, cut, since }) {
   if (event < 0) {

@@ -1,7 +1,7 @@
 // @ts-check
 // The dock below the article: the controls that move the cursor, the state panel, and the original lines.
 
-import { lastEvent } from "./cursor.js";
+import { isInGap, lastEvent, withoutGaps } from "./cursor.js";
 import { button, el, plural, timeText, traced } from "./dom.js";
 import { findMilestones, openMilestones } from "./milestones.js";
 import { findChange } from "./state.js";
@@ -76,7 +76,8 @@ export class Dock {
 
   /** Shows the report's cursor. */
   update() {
-    const { run, cursor } = this.report;
+    const { run } = this.report;
+    const cursor = withoutGaps(run.events, this.report.cursor);
     this.slider.max = String(run.events.count - 1);
     this.slider.valueAsNumber = this.#position;
     this.caption.replaceChildren(el("span", {}, describeCursor(run, cursor, this.report.viewport?.crossing)));
@@ -164,12 +165,10 @@ export class Dock {
 /** @param {any} run @param {import("./cursor.js").Cursor} cursor @param {any} crossing the messages that cross a free cut */
 function describeCursor({ events, time }, cursor, crossing) {
   const { event, since } = cursor;
-  const last = lastEvent(events, cursor);
-  const isInGap = last > 0 && !events.complete(last - 1, last);
-  const warning = isInGap && el("b", { class: "unknown" }, "The report lacks events here, so rows may be behind. ");
+  const warning = isInGap(events, event) && el("b", { class: "unknown" }, "The report lacks events here. ");
   if (event < 0) {
     const impossible = crossing?.impossible.length;
-    if (!impossible) return [warning, el("b", {}, "At the cut")];
+    if (!impossible) return el("b", {}, "At the cut");
     return [el("b", { class: "violated" }, "At an impossible cut: "), `${plural(impossible, "message")} received but not yet sent`];
   }
   const hasTime = (/** @type {number} */ one) => time.unit && !events.marks.untimed.has(one);

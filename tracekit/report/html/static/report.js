@@ -414,7 +414,7 @@ export class Report {
 
   /** Clears the selection, and returns the cursor to the story if there is one. */
   reset() {
-    if (this.finding.steps.length) this.goTo(this.step);
+    if (this.isRoaming && this.finding.steps.length) this.goTo(this.step);
     else this.choose(-1, false);
   }
 
