@@ -29,7 +29,7 @@ LIMITS: dict[str, dict[str, float]] = {
     "raft-tiny.parquet": {"usable, ms": 1000},
     "raft.parquet": {
         "file, MB": 12, "first picture, ms": 1000, "usable, ms": 3000, "zoom frame, ms": 50, "pan frame, ms": 50,
-        "click, ms": 150, "heap, MB": 400, "longest freeze, ms": 200,
+        "click, ms": 150, "heap, MB": 400, "longest freeze, ms": 200, "cursor step, ms": 50, "cursor jump, ms": 50,
     },
     "clocks.parquet": {"written, s": 60, "file, MB": 25, "usable, ms": 3000},
 }  # fmt: skip
@@ -42,26 +42,37 @@ new MutationObserver((changes) => {
 new PerformanceObserver((list) => { for (const task of list.getEntries()) longest = Math.max(longest, task.duration); })
   .observe({ type: "longtask", buffered: true });"""
 MOVE = """async () => {
-  const canvas = document.querySelector("article:not([hidden]) .lanes canvas"), box = canvas.getBoundingClientRect();
+  const canvas = document.querySelector("article:not([hidden]) .lanes canvas");
   const frame = () => new Promise((next) => requestAnimationFrame(() => setTimeout(next)));
-  const median = async (make) => {
+  const median = async (make, target = canvas) => {
     const taken = [];
     for (let k = 0; k < 15; k++) {
       const begin = performance.now();
-      canvas.dispatchEvent(make(k));
+      target.dispatchEvent(make(k));
       await frame();
       taken.push(performance.now() - begin);
     }
     return taken.sort((a, b) => a - b)[7];
   };
-  const at = { bubbles: true, cancelable: true, clientX: box.x + 400, clientY: box.y + 60 };
+  const slider = document.querySelector("input[type=range]");
+  const jump = (k) => {
+    slider.value = (slider.max * ((7 * k) % 15 + 0.5)) / 15;
+    return new Event("input");
+  };
+  await frame();
+  const opening = longest;
   document.dispatchEvent(new KeyboardEvent("keydown", { key: "w", bubbles: true }));
   await frame();
+  const box = canvas.getBoundingClientRect();
+  const at = { bubbles: true, cancelable: true, clientX: box.x + 400, clientY: box.y + 60 };
   return { "first picture, ms": when["data-ready"], "usable, ms": when["data-read"],
     "zoom frame, ms": await median(() => new WheelEvent("wheel", { ...at, deltaY: -60 })),
     "pan frame, ms": await median(() => new WheelEvent("wheel", { ...at, deltaX: 40 })),
     "click, ms": await median((k) => new MouseEvent("click", { ...at, clientX: at.clientX + 12 * k })),
-    "longest freeze, ms": longest, "heap, MB": performance.memory.usedJSHeapSize / 1e6,
+    "cursor jump, ms": await median(jump, slider),
+    "cursor step, ms": await median(() => new KeyboardEvent("keydown", { key: "ArrowRight", bubbles: true })),
+    "opening freeze, ms": opening, "longest freeze, ms": longest,
+    "heap, MB": performance.memory.usedJSHeapSize / 1e6,
     elements: document.querySelectorAll("*").length };
 }"""
 

@@ -138,7 +138,7 @@ def replay_pbft(events):
         elif name == "stable_checkpoint":
             cells["checkpoint"] = event["pbft.sequence"]
         elif name in reached:
-            if cells["view"] is None:  # A Byzantine replica records only its messages.
+            if "pbft.view" not in events[0]:  # A Byzantine replica records only its messages.
                 cells["view"] = event["pbft.view"]
             slot = f"sequence {event['pbft.sequence']}"
             cells[f"{slot}: phase"] = max(reached[name], cells.get(f"{slot}: phase"), key=phases.index)

@@ -79,6 +79,8 @@ def _build_table(state: State, execution: Execution, trace: Trace) -> StateTable
     program = execution.program_order.rows
     keys = find_keys(trace, state.key, state.key_word)
     series = tuple(filter(None, (find_series(variable, trace, program, keys) for variable in state.variables)))
+    if state is not CLOCKS:  # Clocks hardly ever repeat, and vectors are slow to compare.
+        series = tuple(drop_repeats(one, trace) for one in series)
     items = [find_items(collection, trace, program) for collection in state.collections]
     if state is CALLS:
         items.append(find_calls(execution))

@@ -29,7 +29,7 @@ def find_keys(trace: Trace, field: str, word: str = "") -> Keys:
 
 
 def find_series(variable: Variable, trace: Trace, program: Rows, keys: Keys) -> Series | None:
-    """The changes of a variable, or None if it never has a value. `program` has all rows in program order."""
+    """The assignments of a variable, or None if it never has a value. `program` has all rows in program order."""
     assignments = [one for one in variable.assignments if _may_occur(one, trace)]
     choice = np.full(len(trace), NO_ASSIGNMENT, np.int8)
     for number, assignment in reversed(list(enumerate(assignments))):
@@ -52,7 +52,7 @@ def find_series(variable: Variable, trace: Trace, program: Rows, keys: Keys) -> 
     values = _gather_values(assignments, choice[rows], trace, rows)
     if values is None:
         return None
-    return drop_repeats(Series(variable.name, rows, key, values, variable.initially), trace)
+    return Series(variable.name, rows, key, values, variable.initially)
 
 
 def drop_repeats(series: Series, trace: Trace) -> Series:

@@ -77,9 +77,20 @@ export function button(label, action, properties) {
   return el("button", { type: "button", onclick: action, ...properties }, label);
 }
 
+/** Creating a format takes far longer than using it. @type {Map<string, Intl.NumberFormat>} */
+const formats = new Map();
+
+/** @param {number} value @param {number} minimumFractionDigits @param {number} maximumFractionDigits */
+function withDigits(value, minimumFractionDigits, maximumFractionDigits) {
+  const key = `${minimumFractionDigits} ${maximumFractionDigits}`;
+  const format = formats.get(key) ?? new Intl.NumberFormat("en-US", { minimumFractionDigits, maximumFractionDigits });
+  formats.set(key, format);
+  return format.format(value);
+}
+
 /** @param {number} value */
 export function number(value) {
-  return value.toLocaleString("en-US");
+  return withDigits(value, 0, 3);
 }
 
 /** `1 event`, `2 events`. @param {number} count @param {string} noun */
@@ -98,5 +109,5 @@ export function timeText(value, unit, step, largest = value) {
   if (!unit) return number(Math.round(value));
   const [size, name] = UNITS.find(([size]) => Math.abs(largest) >= size) || UNITS[3];
   const digits = size === 1 ? 0 : step ? Math.max(0, Math.min(6, Math.ceil(Math.log10(size / step) - 0.01))) : 3;
-  return `${(value / size).toLocaleString("en-US", { minimumFractionDigits: step ? digits : 0, maximumFractionDigits: digits })} ${name}`;
+  return `${withDigits(value / size, step ? digits : 0, digits)} ${name}`;
 }

@@ -46,7 +46,10 @@ export class Events {
     const names = ["process", "kind", "received", "distance", "invoked", "lasts", "lost", "unsent", "ambiguous", "unordered", "untimed"];
     const [time, seq, ...rest] = await Promise.all([offsets(packed.time), packed.seq && integers(packed.seq), ...names.map((name) => integers(packed[name]))]);
     await pause();
-    const events = new Events(packed, processes, time, Object.fromEntries(names.map((name, k) => [name, rest[k]])));
+    const columns = Object.fromEntries(names.map((name, k) => [name, rest[k]]));
+    const events = new Events(packed, processes, time, columns);
+    await pause();
+    events.#links(columns.invoked, columns.lasts);
     events.seq = seq || null;
     if (packed.place) events.part = { place: await integers(packed.place), rank: await integers(packed.rank), stretches: await integers(packed.stretches) };
     return events;
@@ -67,7 +70,6 @@ export class Events {
     this.marks = { lost: new Set(columns.lost), unsent: new Set(columns.unsent), ambiguous: new Set(columns.ambiguous),
       unordered: new Set(columns.unordered), untimed: new Set(columns.untimed) };
     this.#lanes();
-    this.#links(columns.invoked, columns.lasts);
   }
 
   /** Lays out each process's events in program order, back to back in one array. */

@@ -133,7 +133,7 @@ export class Minimap {
   /** Paints the window. */
   move() {
     const pen = /** @type {CanvasRenderingContext2D} */ (this.canvas.getContext("2d"));
-    if (!this.back.width) return;
+    if (!this.width) return;
     const ratio = devicePixelRatio || 1;
     pen.setTransform(1, 0, 0, 1, 0, 0);
     pen.clearRect(0, 0, this.canvas.width, this.canvas.height);

@@ -7,9 +7,13 @@
  *   float?: boolean, texts?: string, number?: boolean, flag?: boolean}} Packed
  */
 
+/** Work on more characters or values than this gets a task of its own, so that the page does not freeze. */
+const LARGE = 5000;
+
 /** @param {string} text @returns {Promise<Uint8Array>} */
 async function inflate(text) {
   if (!text) return new Uint8Array(0);
+  if (text.length > LARGE) await pause(); // browsers inflate on the main thread
   const bytes = /** @type {any} */ (Uint8Array).fromBase64?.(text) ?? decodeBase64(text);
   const stream = /** @type {ReadableStream} */ (new Response(bytes).body).pipeThrough(new DecompressionStream("gzip"));
   return new Uint8Array(await new Response(stream).arrayBuffer());
@@ -50,7 +54,7 @@ export async function offsets(packed) {
   const bytes = await inflate(packed.data);
   if (packed.float) return doubles(bytes, count);
   if (width === 1 && !steps) return bytes;
-  await pause();
+  if (count > LARGE) await pause();
   const out = arrayFor(top, count);
   let value = 0;
   for (let i = 0; i < count; i++) {

@@ -101,6 +101,7 @@ export class Report {
   /** Unpacks the events on the first call. Their recorded fields follow shortly after the diagram. */
   async load() {
     this.loading = this.loading || (async () => {
+      await pause();
       this.run = await openRun(this.data);
       this.viewport = new Viewport(this.run, {
         moved: () => this.#moved(),
@@ -111,6 +112,8 @@ export class Report {
       });
       this.minimap = new Minimap(this.run, this.viewport, (id) => { location.hash = `#${id}`; });
       this.minimap.root.addEventListener("pointerdown", () => this.showLanes(true), { capture: true });
+      await pause();
+      this.viewport.prepareAxis("order", this.run.findings[this.article.id]?.steps ?? []);
       await pause();
       this.stage.prepend(this.viewport.root);
       this.strip.replaceChildren(this.minimap.caption, this.minimap.root, el("p", { class: "keys muted" }, ["n p", "← →", "/", "f", "?"].map((key, k) =>
@@ -135,6 +138,7 @@ export class Report {
     this.#show(view);
     this.run.state = await this.run.readState();
     await this.#loadLines();
+    await pause();
     this.#setCursor(this.cursor);
     this.viewport?.paint();
     this.#explain();
@@ -243,7 +247,8 @@ export class Report {
     this.dock.state.logs.asked = this.finding.moment?.picture === "logs" ? this.finding.moment.index : null;
     this.dock.state.logs.first = null;
     this.lanesChosen = view.has("tab") ? view.get("tab") === "lanes" : this.#hasCause() || (view.has("e") && !view.has("w"));
-    this.#draw(this.finding.culprit);
+    this.#listen();
+    this.#selectStep((parseInt(view.get("step") || "", 10) || 0) - 1);
     viewport.setCut(this.given?.cut ?? null, this.given?.ignored);
     this.#resize();
     const [from, to] = (view.get("w") || "").split("~").map((name) => run.events.find(name));
@@ -257,13 +262,11 @@ export class Report {
     this.#explain();
     this.second = run.events.find(view.get("and") || "");
     viewport.select(this.cone, this.second);
-    this.#listen();
-    this.#selectStep((parseInt(view.get("step") || "", 10) || 0) - 1);
     this.isRoaming = Boolean(cursor || this.cone);
     this.#setCursor(cursor ?? this.#impliedCursor());
     viewport.paint();
     this.#annotate();
-    this.minimap?.paint();
+    requestAnimationFrame(() => this.minimap?.paint());
     document.documentElement.dataset.ready = this.article.id;
   }
 

@@ -90,11 +90,16 @@ export class Viewport {
   }
 
   get axis() {
-    const name = this.axisName;
-    const key = name === "order" ? `order ${this.story.map((step) => step.event).join()}` : name;
+    return this.prepareAxis(this.axisName, this.story);
+  }
+
+  /** Computes an axis unless it is cached. O(events). @param {string} name @param {Step[]} story */
+  prepareAxis(name, story) {
+    const steps = story.map((step) => step.event);
+    const key = name === "order" ? `order ${steps.join()}` : name;
     if (!this.axes.has(key)) {
       if (this.axes.size > 3) this.axes.clear(); // each takes as much memory as the times of all events
-      this.axes.set(key, name === "order" ? orderAxis(this.run.events, this.story.map((step) => step.event)) : timeAxis(this.run.events));
+      this.axes.set(key, name === "order" ? orderAxis(this.run.events, steps) : timeAxis(this.run.events));
     }
     return this.axes.get(key);
   }

@@ -45,6 +45,8 @@ export function draw(moment, { width, theme, reveal }) {
   const changes = all.flatMap(({ bars }) => bars).filter(({ kind }) => kind !== "fault").sort((a, b) => a.start - b.start || a.end - b.end);
   const lines = (/** @type {Bar[]} */ some) => el("table", { class: "changes" }, some.map((bar) => el("tr", { onclick: () => reveal(bar.from) },
     el("td", { class: "muted" }, unit ? timeText(bar.start, unit, Math.min(1e7, last / 300), last) : traced(bar.from)), el("td", {}, traced(bar.text)))));
+  const more = el("details", {}, el("summary", {}, `${number(changes.length - LISTED)} more`));
+  more.addEventListener("toggle", () => more.append(lines(changes.slice(LISTED))), { once: true }); // there may be thousands
   const notes = [unit ? "Time runs to the right." : "Events are in causal order, because some have no timestamp.", "Click a bar to see its events.",
     last < moment.last && `The run has too many changes of leader to draw, so this shows only its first ${((100 * last) / moment.last).toPrecision(2)}%.`,
     groups > MAX_GROUPS && `The first ${MAX_GROUPS} of ${number(groups)} groups are shown.`, rows.length < all.length && `${plural(all.length - rows.length, "more leader")} did not fit.`];
@@ -53,7 +55,7 @@ export function draw(moment, { width, theme, reveal }) {
       ticks.map((/** @type {number} */ tick) => svg("g", { class: "tick" }, svg("line", { x1: x(tick), x2: x(tick), y1: TOP - 4, y2: height }),
         svg("text", { x: x(tick), y: 12, "text-anchor": "middle" }, timeText(tick, unit, ticks[1] - ticks[0], last)))), rows.map(row)),
     lines(changes.slice(0, LISTED)),
-    changes.length > LISTED && el("details", {}, el("summary", {}, `${number(changes.length - LISTED)} more`), lines(changes.slice(LISTED))));
+    changes.length > LISTED && more);
 }
 
 /**
