@@ -56,11 +56,6 @@ def _shows_servers(trace: Trace) -> bool:
     return bool(has_servers or LogFiles(trace).with_other_lines())
 
 
-def explained(check: CheckResult, execution: Execution) -> CheckResult:
-    """Does what `explain` does for one check."""
-    return explain([check], execution)[0]
-
-
 def quote(checks: Sequence[CheckResult], trace: Trace) -> tuple[CheckResult, ...]:
     """Adds the original log line to each event of the checks' violations."""
     violations = [one for check in checks for one in (*check.violations, *check.suspected)]
