@@ -10,6 +10,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, Rows, order_by
 from tracekit.base.words import clean, count, shorten
 from tracekit.execution import Execution
+from tracekit.mappings.lines.names import in_natural_order
 from tracekit.report.state.model import ALL_KEYS, NEVER, Lifetimes, LogTree, Series, StateTable, Values
 from tracekit.report.state.tables import find_outages, state_tables
 from tracekit.vocabulary.state import NOTHING, UNKNOWN
@@ -107,7 +108,8 @@ def _format_table(
     table: StateTable, now: GlobalState, before: GlobalState, outages: Series, row: int, width: int
 ) -> str:
     all_keys = _rank_keys(table, now, row)
-    keys = sorted(all_keys[: table.shown_keys]) or [ALL_KEYS]
+    by_name = {str(table.keys.names.at(key)): key for key in all_keys[: table.shown_keys]}
+    keys = [by_name[name] for name in in_natural_order(by_name)] or [ALL_KEYS]
     processes = _choose_processes(table, now)
 
     lines = [[table.title, *(heading for heading, _ in now.read_columns(table, keys, processes[0]))]]

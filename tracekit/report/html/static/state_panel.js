@@ -17,6 +17,7 @@ const MAX_ITEMS = 12;
 const MAX_LETTERS = 80;
 /** A longer previous value is shown only as a tooltip. */
 const MAX_OLD_LETTERS = 14;
+const NATURAL_ORDER = new Intl.Collator("en", { numeric: true });
 
 export class StatePanel {
   /** What the panel shows. @type {{state: State, cursor: Cursor, theme: any} | null} */
@@ -53,6 +54,7 @@ export class StatePanel {
     const wanted = this.filter.value.trim();
     const processes = chooseProcesses(state, table, cursor, wanted);
     const keys = chooseKeys(state, table, cursor, processes, wanted);
+    keys.sort((a, b) => NATURAL_ORDER.compare(table.keys.names[a], table.keys.names[b]));
     const logs = table.logs && this.logs.draw(table, cursor, processes, keys[0], theme);
     /** @type {Column[]} */
     const columns = [
@@ -76,7 +78,8 @@ export class StatePanel {
       table.background && describeComponents(state, table),
     ];
     return el("div", { class: "state-table" },
-      el("table", { "aria-label": table.title }, drawHead(table, columns), el("tbody", {}, processes.map(drawRow))),
+      el("table", { "aria-label": table.title, class: table.background && "background" },
+        drawHead(table, columns), el("tbody", {}, processes.map(drawRow))),
       logs && logs.footer,
       notes.filter(Boolean).map((text) => el("p", { class: "muted" }, text)));
   }
@@ -115,7 +118,7 @@ function chooseKeys({ events }, table, cursor, processes, wanted) {
     .map(([key]) => key);
   const own = cursor.event < 0 ? ALL_KEYS : names.indexOf(events.value(field, cursor.event) ?? "");
   const ranked = new Set([own, ...findNearby(-1), ...findNearby(1)].filter((key) => key > ALL_KEYS));
-  return [...ranked].slice(0, shown).sort((a, b) => a - b);
+  return [...ranked].slice(0, shown);
 }
 
 /** @param {Table} table @param {Cursor} cursor @param {number} key @returns {Column[]} */
