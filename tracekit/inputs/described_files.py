@@ -22,6 +22,8 @@ from tracekit.trace.trace import Trace
 
 Origins = dict[Trace, tuple[str, ...]]
 DATE = r"[._-]?(?:\d{10,}|\d{4}-?\d\d-?\d\d(?:[T_-]?[\d-]{6,8})?)"
+RUN_NAME = re.compile(r"(?i)run|test|seed|trial")
+SERVER_NAME = re.compile(r"(?i)[a-z]|(?:[a-z]|node|server|replica|peer|host|proc|process)[-_]?(?:\d+|(?<=..)[a-z])")
 
 
 def name_files(files: Collection[Path], *, join: bool = False) -> dict[str, str]:
@@ -102,14 +104,9 @@ def _has_series(names: Collection[str]) -> bool:
 def _doubt_separation(runs: list[Origins]) -> list[Origins]:
     """Logs that share a process are checked apart, which hides whatever they disagree on.
 
-    That is surely right if they follow each other, or if each has the same series of processes.
+    That is surely right if they follow each other, or if their names show that they are runs.
     """
-    processes = [frozenset(name for log in run for name in log.processes) for run in runs]
-    if len(runs) < 2 or (len(set(processes)) == 1 and _has_series(processes[0])):
-        return runs
-    folders = [{Path(file).parent for files in run.values() for file in files} for run in runs]
-    are_apart = sum(map(len, folders)) == len(set().union(*folders))
-    if are_apart and all(any(pattern_of(name) != name for name in own) for own in processes):
+    if len(runs) < 2 or _are_named_like_runs(runs):
         return runs
     periods = [_period(run) for run in runs]
     if all(periods) and follow_each_other(sorted(filter(None, periods))):
@@ -118,6 +115,29 @@ def _doubt_separation(runs: list[Origins]) -> list[Origins]:
     declare = "give one run at a time" if any(len(run) > 1 for run in runs) else "--separate"
     guess = Guess(Assumed.READER, f"the files are {len(runs)} runs", "they share a process", declare, [other])
     return [_with_guess(run, guess) for run in runs]
+
+
+def _are_named_like_runs(runs: Sequence[Origins]) -> bool:
+    """Whether each has a series of processes: the same one, or one in folders of its own."""
+    processes = [frozenset(name for log in run for name in log.processes) for run in runs]
+    paths = [{Path(file) for files in run.values() for file in files} for run in runs]
+    if _may_be_folders_of_servers(set().union(*paths), set().union(*processes)):
+        return False
+    if len(set(processes)) == 1 and _has_series(processes[0]):
+        return True
+    folders = [{path.parent for path in own} for own in paths]
+    are_apart = sum(map(len, folders)) == len(set().union(*folders))
+    return are_apart and all(any(pattern_of(name) != name for name in own) for own in processes)
+
+
+def _may_be_folders_of_servers(files: Collection[Path], processes: set[str]) -> bool:
+    """If only paths name the processes, ``run1/n2.log`` and ``n1/part2.log`` differ in nothing but their words."""
+    if not processes <= set(_stems(files).values()):
+        return False
+    folders = {file.parent.name for file in files}
+    if all(map(RUN_NAME.match, folders)):
+        return False
+    return any(map(SERVER_NAME.fullmatch, folders)) or not all(map(SERVER_NAME.fullmatch, processes))
 
 
 def _period(logs: Origins) -> tuple[int, int] | None:

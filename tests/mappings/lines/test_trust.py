@@ -186,6 +186,22 @@ def test_folders_with_the_same_files_are_runs():
     assert verdict(logs | {"two/a.log": "won 1"}, WON) == VIOLATED
 
 
+@pytest.mark.parametrize(
+    ("path", "expected"),
+    [
+        ("n{}/part{}.log", UNKNOWN),
+        ("zone{}/day{}.log", UNKNOWN),
+        ("host{}/p{}.log", UNKNOWN),
+        ("run{}/raft{}.log", HOLDS),
+        ("day{}/node{}.log", HOLDS),
+    ],
+)
+def test_folders_that_may_be_servers_do_not_pass_apart(path, expected):
+    logs = {path.format(folder, file): f"won {file}" for folder in (1, 2) for file in (1, 2)}
+    assert verdict(logs, WON) == expected
+    assert verdict(logs, WON, options="--join") == VIOLATED
+
+
 def test_a_folder_for_each_server_may_have_other_files():
     write({"logs/n1/dump.txt": "won 1", "logs/n1/meta.txt": "x", "logs/n2/dump.txt": "won 1", "logs/n2/meta.txt": "x"})
     assert command("analyze", "logs", "--line", WON)[0] == VIOLATED
