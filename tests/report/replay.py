@@ -161,7 +161,7 @@ def replay_locks(events, lanes):
         if "lock.lease_ns" not in event:
             return ""
         end = event["true_time_ns"] - origin + event["lock.lease_ns"]
-        return f" token {event['lock.token']} until {end // 10**6} ms"
+        return f" token {event['lock.token']} until {end // 1000 / 1000:.10g} ms"
 
     cells = {}
     granted = {}

@@ -60,7 +60,7 @@ def _derive_lease_ends(execution: Execution) -> Column | None:
     clock, has_clock = _read_numbers(trace, "time_ns")
     remaining = np.where(has_length, length, expiry - clock)
     is_known = times.present & (has_length | (has_expiry & has_clock))
-    return Column((times.values - times.origin + remaining) // 1_000_000, is_known)
+    return Column((times.values - times.origin + remaining) // 1000 / 1000, is_known)
 
 
 def _derive_balances(execution: Execution) -> Column | None:

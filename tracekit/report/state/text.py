@@ -100,7 +100,7 @@ def format_state(execution: Execution, position: Rows, row: int, width: int) -> 
     outages = find_outages(execution)
     tables = [_format_table(table, now, before, outages, row, width) for table in execution.derive(state_tables)]
     if not tables:
-        return "This run records no state: its events have no fields besides their names and times."
+        return "This run records no state of its processes."
     return "\n\n".join([*tables, LEGEND])
 
 
@@ -164,6 +164,8 @@ def _format_value(values: Values, at: int) -> str:
     if index < 0:
         return ""
     value = values.column.at(index)
+    if isinstance(value, float) and value.is_integer():  # As a browser prints it.
+        value = int(value)
     text = value if isinstance(value, str) else json.dumps(value, ensure_ascii=False, separators=(",", ":"))
     return shorten(text, MAX_VALUE_LENGTH) or "none"
 

@@ -205,7 +205,7 @@ function describeComponents({ events, components }, table) {
 
 /** @param {State} state */
 function describeLimits({ tables, omitted, order }) {
-  if (!tables.length && !omitted.length) return "This run records no state: its events have only names and times.";
+  if (!tables.length && !omitted.length) return "This run records no state of its processes.";
   const leftOut = omitted.length ? `Left out to keep the report small: ${omitted.join(", ")}. tracekit show --at has all.` : "";
   return `${UNKNOWN} is unknown, and ${NOTHING} means that nothing is recorded. ${order} ${leftOut}`;
 }
