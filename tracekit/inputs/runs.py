@@ -22,6 +22,7 @@ from tracekit.inputs.readers import MISFITS, has_lines, is_function
 from tracekit.inputs.reading import Reader, existing, read_traces
 from tracekit.inputs.recognition import late_start
 from tracekit.inputs.settings import Settings
+from tracekit.trace.fingerprints import take_fingerprint
 from tracekit.trace.output import same_file
 from tracekit.trace.run import EXCERPT, UNLINKED
 from tracekit.trace.trace import Trace
@@ -115,7 +116,8 @@ def _with_files(run: Trace, own: Sequence[str], skipped: Mapping[str, str], file
     beside = [path for path in skipped if not folders.isdisjoint(Path(path).parents)]
     notes = tuple(f"skipped {path}: {skipped[path]}" for path in beside)
     paths = tuple(files.paths[path] for path in (*own, *beside) if path in files.paths)
-    return replace(run, notes=notes or run.notes, files=paths)
+    fingerprints = tuple(filter(None, map(take_fingerprint, paths)))
+    return replace(run, notes=notes or run.notes, files=paths, fingerprints=fingerprints)
 
 
 def read_run(

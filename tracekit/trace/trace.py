@@ -21,6 +21,7 @@ from tracekit.base.statements import Statement
 from tracekit.base.words import count
 from tracekit.trace.accounts import Account
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
+from tracekit.trace.fingerprints import Fingerprint
 from tracekit.trace.guesses import PASS, VIOLATION, guesses_among, in_every_reading
 from tracekit.trace.run import EXCERPT, Run
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
@@ -282,6 +283,7 @@ class Trace:
     closed: in joined logs, the processes whose own logs are all complete.
     notes: a sentence for each file beside the run's own that was skipped.
     files: the files that it was read from, and those that were skipped beside them.
+    fingerprints: what those files were like when it was read.
     outline: set if the trace is a part of a larger run.
     """
 
@@ -303,6 +305,7 @@ class Trace:
     closed: frozenset[str] = field(default=frozenset(), kw_only=True)
     notes: tuple[str, ...] = field(default=(), kw_only=True)
     files: tuple[Path, ...] = field(default=(), kw_only=True)
+    fingerprints: tuple[Fingerprint, ...] = field(default=(), kw_only=True)
     outline: Outline | None = field(default=None, kw_only=True)
 
     def __post_init__(self) -> None:

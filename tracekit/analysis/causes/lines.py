@@ -87,7 +87,7 @@ class Lines:
             taken = [found.numbers for found in self.found if found.path == path]
             new = np.flatnonzero(~isin(numbers, np.concatenate([self.files.lines_of_calls(path), *taken])))
             texts = pc.utf8_slice_codeunits(texts.take(new), 0, MAX_LINE)
-            self.found += [_Found(path, numbers[new], texts, _times(texts))] if len(new) else []
+            self.found += [_Found(path, numbers[new], texts, read_times(texts))] if len(new) else []
 
     def serving(self, read: Call, server: str | None) -> Sighting | None:
         """The line with the read's request id, or else the only one that serves its key while it is under way."""
@@ -184,7 +184,7 @@ class Lines:
     def _offset(self, call: Call) -> int:
         """What to add to a written time to put it on the clock of a call. A mapping may have added a zone or a date."""
         own = [self.quoted[place] for place in self._places(call) if place in self.quoted][:1]
-        written = int(_times(pa.array(own))[0]) if own else 0
+        written = int(read_times(pa.array(own))[0]) if own else 0
         if not written or call.end is None:
             return 0
         return (call.end - written + QUARTER_HOUR // 2) // QUARTER_HOUR * QUARTER_HOUR
@@ -239,7 +239,7 @@ def _contradicts(line: Sighting, call: Call) -> bool:
     return bool(call.text and VALUE.search(text) and not re.search(token(call.text), text))
 
 
-def _times(lines: pa.Array) -> Int64:
+def read_times(lines: pa.Array) -> Int64:
     """The times of some lines as they are written, or 0. A time of day alone gets an arbitrary date."""
     lines = pc.replace_substring_regex(lines.cast(pa.string()), r"^(\[?)(\d\d:\d\d:\d\d)", r"\12001-01-01 \2")
     lines = pc.replace_substring_regex(lines, r'^\{.*?"(?:ts|time|timestamp|t|created)": ?(1\d{9,12}\b)', r"\1")
