@@ -34,11 +34,14 @@ class Result(RunResult):
 
         return data_frame(self)
 
-    def write_html(self, path: str | os.PathLike[str]) -> None:
-        """Writes the interactive report, one file that needs no network. Raises TracekitError TK109 if it cannot."""
+    def write_html(self, path: str | os.PathLike[str], *, lines: str = "used") -> None:
+        """Writes the interactive report, one file that needs no network. Raises TracekitError TK109 if it cannot.
+
+        lines: which original lines to list, as with ``--report-lines``: ``used``, ``all`` or ``none``.
+        """
         from tracekit.report.html import write_report
 
-        write_report(self, self.require_execution(), path)
+        write_report(self, self.require_execution(), path, lines=lines)
 
     def __str__(self) -> str:
         from tracekit.report.terminal import render

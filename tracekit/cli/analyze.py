@@ -49,7 +49,7 @@ GROUPS = {
     "What to check": ("--check", "--expect", "--all", "--never", "--inevitable", "--monitor", "--budget"),
     "Reading the files": ("--line", "--from", "--join", "--repeats"),
     "What to assume about the run": ("--model", "--causality", "--skew", "--complete", "--settle"),
-    "Output": ("--report", "--report-size", "--assets", "--format", "--color", "--verbose"),
+    "Output": ("--report", "--report-size", "--report-lines", "--assets", "--format", "--color", "--verbose"),
     "Known violations": ("--baseline", "--update-baseline"),
     "Large or growing runs": ("--follow", "--state", "--horizon", "--max-memory", "--engine", "--scratch"),
     "Configuration": ("--config", "--no-config"),
@@ -185,6 +185,13 @@ Exit codes:
     "violations, elections and faults. Default: 12.",
 )
 @click.option(
+    "--report-lines",
+    type=click.Choice(["used", "all", "none"]),
+    default="used",
+    help="Choose which original lines the report lists: those that gave events, all (ignored lines may hold secrets), "
+    "or none. It always has the events' fields, and quotes the lines that a verdict rests on. Default: used.",
+)
+@click.option(
     "--assets",
     type=click.Path(file_okay=False),
     metavar="DIR",
@@ -292,6 +299,7 @@ def command(
     traces: tuple[str, ...],
     report: str | None,
     report_size: float,
+    report_lines: str,
     assets: str | None,
     outputs: tuple[str, ...],
     max_memory: int | None,
@@ -391,7 +399,8 @@ def command(
         with _collect_error(unwritten), status("writing the report"):
             from tracekit.report.html import write_report
 
-            write_report(pages, report, size=round(report_size * 1e6), assets=assets, arguments=arguments)
+            size = round(report_size * 1e6)
+            write_report(pages, report, size=size, assets=assets, arguments=arguments, lines=report_lines)
             reported = report
     outcome = replace(outcome, unwritten=unwritten)
     if checked:

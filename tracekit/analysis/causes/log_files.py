@@ -36,6 +36,7 @@ class LogFiles:
 
     def __init__(self, trace: Trace) -> None:
         self.trace, self.paths, self.accounts = trace, trace.files, trace.accounts
+        self._fingerprints = {fingerprint.path: fingerprint for fingerprint in trace.fingerprints}
 
     def name(self, path: Path) -> str:
         """What `source` calls a file: its name, with its folder if that is needed to tell it from others."""
@@ -54,7 +55,7 @@ class LogFiles:
             for account in self.accounts
             if account.used == account.total and not (account.source in of_servers and _is_mapped(account))
         }
-        return [path for path in self.paths if self.name(path) not in used and self._has_lines(path)]
+        return [path for path in self.paths if self.name(path) not in used and self.has_lines(path)]
 
     def lines_of(self, path: Path, rows: Int64) -> Int64:
         """The lines of a file that some events come from."""
@@ -64,13 +65,20 @@ class LogFiles:
         lines: Int64 = line.values[rows[source.values[rows] == code]]
         return lines
 
+    def has_changed(self, path: Path) -> bool:
+        """Whether a file has lost the lines that it had when the run was read."""
+        return path in self._fingerprints and not self._fingerprints[path].still_matches()
+
     def lines_of_calls(self, path: Path) -> Int64:
         """The lines of a file that record the clients' calls."""
         return self.lines_of(path, np.flatnonzero(client_rows(self.trace)))
 
-    def _has_lines(self, path: Path) -> bool:
+    def has_lines(self, path: Path) -> bool:
         """Whether an event's `line` counts the lines of this file, and not its records."""
-        if any(account.source == self.name(path) and account.unit != "line" for account in self.accounts):
+        if self.has_changed(path):
+            return False
+        names = (self.name(path), path.name)
+        if any(account.source in names and account.unit != "line" for account in self.accounts):
             return False
         with suppress(TracekitError, OSError):
             head = head_of(path)
@@ -86,9 +94,9 @@ class LogFiles:
         quoted = {}
         for source, numbers in wanted.items():
             files = [path for path in self.paths if source in (self.name(path), str(path))]
-            if len(files) != 1 or not self._has_lines(files[0]):
+            if len(files) != 1 or not self.has_lines(files[0]):
                 continue
-            for present, texts in _pieces(files[0]):
+            for present, texts in read_pieces(files[0]):
                 for at in np.flatnonzero(isin(present, list(numbers))).tolist():
                     quoted[f"{source}:{present[at]}"] = as_quoted(texts[at].as_py())
                 if present[-1] >= max(numbers):
@@ -98,7 +106,7 @@ class LogFiles:
     def search(self, path: Path, pattern: str) -> tuple[Int64, pa.Array]:
         """The numbers and the texts of a file's lines that match an RE2 expression."""
         numbers, lines = [np.empty(0, np.int64)], [pa.array([], pa.large_string())]
-        for present, texts in _pieces(path):
+        for present, texts in read_pieces(path):
             hits = np.flatnonzero(matching(texts, pattern))
             numbers.append(present[hits])
             lines.append(texts.take(hits).cast(pa.large_string()))
@@ -116,7 +124,7 @@ def as_quoted(line: str) -> str:
     return shorten(line.strip().replace("\t", " "), MAX_QUOTED)
 
 
-def _pieces(path: Path) -> Iterator[tuple[Int64, pa.Array]]:
+def read_pieces(path: Path) -> Iterator[tuple[Int64, pa.Array]]:
     """Yields the numbers and the texts of a file's lines. A file that cannot be read any more ends early."""
     with suppress(TracekitError, OSError):
         for piece in Text(path).pieces():

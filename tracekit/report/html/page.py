@@ -24,6 +24,7 @@ from tracekit.execution import Execution
 from tracekit.inputs.paths import relative
 from tracekit.report.divergence import Divergence
 from tracekit.report.html.data import SIZE, Report
+from tracekit.report.html.lines_privacy import validate_choice
 from tracekit.report.html.packing import compress, visible
 from tracekit.report.html.scripts import STYLE, page_script, page_style, static
 from tracekit.report.measurements import extent
@@ -47,6 +48,7 @@ def write_report(
     size: int = SIZE,
     assets: PathLike | None = None,
     arguments: Sequence[Sequence[str]] = (),
+    lines: str = "used",
 ) -> None:
     """Writes the report of one analysis or of several.
 
@@ -57,6 +59,7 @@ def write_report(
     size: the approximate size limit, in characters.
     assets: a folder for the style sheet and the scripts, for servers whose policy forbids inline ones.
     arguments: for each run, the arguments that read it again. The page uses them in the commands that it suggests.
+    lines: which original lines to list: ``used`` for those that gave events, ``all``, or ``none``.
 
     Raises
     ------
@@ -70,6 +73,8 @@ def write_report(
     reports = [Report(r, e, f"{k}/" if len(pairs) > 1 else "") for k, (r, e) in enumerate(pairs, 1)]  # type: ignore[arg-type]
     for report, words in zip(reports, arguments, strict=False):
         report.arguments = words
+    for report in reports:
+        report.which_lines = validate_choice(lines)
     text = page(reports, size, assets_url).encode()
     if assets is not None:
         try:

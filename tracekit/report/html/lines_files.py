@@ -1,0 +1,167 @@
+"""Lists the lines of a run's text files, and the events that each gave. Their text stays in the files."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.analysis.causes.lines import read_times
+from tracekit.analysis.causes.log_files import LogFiles, read_pieces
+from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.immutable import immutable
+from tracekit.inputs.server_logs import SKIPPED
+from tracekit.trace.columns import matching
+from tracekit.trace.trace import Trace
+
+MAX_OTHER_LINES = 4_000_000
+"""About this many lines without an event are listed for one run."""
+TIMED_SAMPLE = 100
+"""The times of this many lines of a piece are enough to compare the file's clock with the run's."""
+
+
+@immutable
+class FileLines:
+    """The listed lines of one file.
+
+    Attributes
+    ----------
+    numbers: shape (k,): their line numbers, ascending.
+    times: shape (k,): their times as written, or 0 if they have none or it was not read.
+    is_used: shape (k,): whether they were understood.
+    rows, line_of_row: shape (e,): the events that they gave, and the line of each as an index into `numbers`.
+    unlisted: how many more lines the file has, apart from blank ones.
+    """
+
+    path: Path
+    name: str
+    numbers: Int64
+    times: Int64
+    is_used: Bool
+    rows: Int64
+    line_of_row: Int64
+    unlisted: int
+
+
+class Sources:
+    """Finds the file behind each event's `source`, among those that the user gave."""
+
+    def __init__(self, trace: Trace) -> None:
+        self.trace = trace
+        self.is_skipped = {
+            path: any(note.startswith(f"skipped {path}: ") for note in trace.notes) for path in trace.files
+        }
+        self._endings = Counter(ending for path in trace.files for ending in _list_endings(path))
+        read = [path for path in trace.files if not self.is_skipped[path]]
+        self._read_endings = Counter(ending for path in read for ending in _list_endings(path))
+
+    def name(self, path: Path) -> str:
+        """The shortest ending of a path that no other file has."""
+        return next((ending for ending in _list_endings(path) if self._endings[ending] == 1), str(path))
+
+    def rows_of(self, path: Path) -> Int64:
+        """The events that certainly come from a line of this file."""
+        rivals = self._endings if self.is_skipped[path] else self._read_endings
+        return self._find_rows([ending for ending in _list_endings(path) if rivals[ending] == 1])
+
+    def is_ambiguous(self, path: Path) -> bool:
+        """Whether some events may come from this file or from another of the same name."""
+        shared = [ending for ending in _list_endings(path) if self._read_endings[ending] > 1]
+        return len(self._find_rows(shared)) > 0
+
+    def _find_rows(self, names: Sequence[str]) -> Int64:
+        source = self.trace.get("source")
+        line = self.trace.get("line")
+        if not names or source is None or source.texts is None or line is None:
+            return np.empty(0, np.int64)
+        is_named = isin(source.values, [source.code(name) for name in names])
+        return np.flatnonzero(is_named & source.present & line.present)
+
+
+def _list_endings(path: Path) -> list[str]:
+    return ["/".join(path.parts[-length:]) for length in range(1, len(path.parts) + 1)]
+
+
+def list_files(files: LogFiles, sources: Sources, *, with_others: bool) -> Iterator[FileLines]:
+    """Yields the lines of each log that can still be read. with_others: also those that were not understood."""
+    room = MAX_OTHER_LINES if with_others else 0
+    for path in filter(files.has_lines, files.paths):
+        has_events = len(sources.rows_of(path)) > 0
+        if not (has_events or sources.is_ambiguous(path) or _is_unused_log(files.trace, path)):
+            continue
+        listed = _list_lines(sources, path, room)
+        if has_events and _is_all_used(files.trace, listed):
+            if listed.unlisted:
+                listed = _list_lines(sources, path, MAX_OTHER_LINES)
+            listed = replace(listed, is_used=np.ones_like(listed.is_used))
+        room -= int((~listed.is_used).sum())
+        yield listed
+
+
+def _is_all_used(trace: Trace, listed: FileLines) -> bool:
+    """Whether the reader used every line that is not blank. An event names only the first line of a longer record."""
+    total = len(listed.numbers) + listed.unlisted
+    accounts = [account for account in trace.accounts if account.source == listed.name and account.used == total]
+    return any(account.total == total or not (account.not_understood or trace.set_aside.count) for account in accounts)
+
+
+def _is_unused_log(trace: Trace, path: Path) -> bool:
+    """Whether a file that no event names is a log. A folder may also hold settings, keys and converted traces."""
+    if ".log" in path.suffixes or f"skipped {path}: {SKIPPED}" in trace.notes:
+        return True
+    if any(account.source == path.name and account.used for account in trace.accounts):
+        return False
+    for _, texts in read_pieces(path):
+        times = read_times(texts[:TIMED_SAMPLE])
+        return bool(2 * np.count_nonzero(times) > len(times))
+    return False
+
+
+def _list_lines(sources: Sources, path: Path, room: int) -> FileLines:
+    """Reads a file once. room: about how many lines without an event to list."""
+    rows = sources.rows_of(path)
+    line = sources.trace.get("line")
+    event_lines = np.empty(0, np.int64) if line is None else line.values[rows]
+    sorted_lines = np.sort(event_lines)
+    kept_numbers = [np.empty(0, np.int64)]
+    kept_times = [np.empty(0, np.int64)]
+    total = 0
+    for numbers, texts in read_pieces(path):
+        first, end = np.searchsorted(sorted_lines, [numbers[0], numbers[-1] + 1])
+        has_event = isin(numbers, sorted_lines[first:end])
+        is_other = ~has_event & matching(texts, r"\S")
+        total += int((has_event | is_other).sum())
+        is_kept = has_event
+        times = np.zeros(len(numbers), np.int64)
+        if room > 0:
+            is_kept = has_event | is_other
+            times = _read_needed_times(texts, has_event, is_other)
+            room -= int(is_other.sum())
+        kept_numbers.append(numbers[is_kept])
+        kept_times.append(times[is_kept])
+
+    numbers = np.concatenate(kept_numbers)
+    is_listed = isin(event_lines, numbers)
+    return FileLines(
+        path=path,
+        name=sources.name(path),
+        numbers=numbers,
+        times=np.concatenate(kept_times),
+        is_used=isin(numbers, event_lines),
+        rows=rows[is_listed],
+        line_of_row=np.searchsorted(numbers, event_lines[is_listed]),
+        unlisted=total - len(numbers),
+    )
+
+
+def _read_needed_times(texts: pa.Array, has_event: Bool, is_other: Bool) -> Int64:
+    """Reads the times of the lines without an event, and of a sample of the rest."""
+    needed = np.concatenate([np.flatnonzero(has_event)[:TIMED_SAMPLE], np.flatnonzero(is_other)])
+    times = np.zeros(len(texts), np.int64)
+    if len(needed):
+        times[needed] = read_times(texts.take(needed))
+    return times
