@@ -16,7 +16,7 @@ import numpy as np
 
 from tracekit.analysis.blame import causes_first
 from tracekit.analysis.causes import with_server_events
-from tracekit.analysis.result import RunResult
+from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.base import shell
 from tracekit.base.statements import code_of, facts_of
 from tracekit.execution import Execution
@@ -34,6 +34,8 @@ from tracekit.report.html.charts import charts
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
+from tracekit.report.html.lines import OriginalLines
+from tracekit.report.html.lines_privacy import withhold_examples
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
 from tracekit.report.html.violations import list_more_violations
@@ -65,6 +67,7 @@ class Report:
     Attributes
     ----------
     arguments: what makes a command read this run again.
+    which_lines: which original lines the page may have (`lines_privacy.CHOICES`).
     """
 
     def __init__(
@@ -74,6 +77,7 @@ class Report:
         path = result.trace.path or "TRACE"
         is_joined = ", " in path and not os.path.lexists(path)  # Then it only lists the names of the logs.
         self.arguments: Sequence[str] = shell.inputs(["TRACE" if is_joined else path])
+        self.which_lines = "used"
 
     @cached_property
     def checks(self) -> list[CheckResult]:
@@ -84,6 +88,11 @@ class Report:
     def drawn(self) -> Execution:
         """The run together with the servers' log lines that causes rest on. No check has seen those."""
         return with_server_events(self.execution, self.checks)
+
+    @cached_property
+    def lines(self) -> OriginalLines:
+        """The lines of the run's text files."""
+        return OriginalLines(self.drawn, self.which_lines)
 
     @cached_property
     def articles(self) -> list[Article]:
@@ -165,9 +174,14 @@ class Report:
         return verdict_line(self.result)
 
     @property
+    def summary(self) -> TraceSummary:
+        """The summary of the input, without the lines that the page may not have."""
+        return withhold_examples(self.result.trace, self.which_lines)
+
+    @property
     def read(self) -> list[str]:
         """What became of the input, worded as in the terminal."""
-        return [*describe_accounts(self.result.trace.accounts, verbose=True), *self.result.notes]
+        return [*describe_accounts(self.summary.accounts, verbose=True), *self.result.notes]
 
     @property
     def guesses(self) -> list[dict[str, str]]:
@@ -251,6 +265,7 @@ class Report:
             "holdings": holdings(columns),
             "faults": faults(columns),
             "charts": self.charts,
+            "lines": self.lines.pack(columns, named, asked, size),
             "explanations": self._pack_explanations(size // 3),
             "show": shell.command("show", *self.arguments),
             "quoted": _quoted_events(execution.trace.processes),
