@@ -38,6 +38,7 @@ from tracekit.report.html.lines import OriginalLines
 from tracekit.report.html.lines_privacy import withhold_examples
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
+from tracekit.report.html.states import pack_state
 from tracekit.report.html.violations import list_more_violations
 from tracekit.report.measurements import measured
 from tracekit.results import CheckResult, Step, Verdict
@@ -264,6 +265,7 @@ class Report:
             "phases": phases(columns),
             "holdings": holdings(columns),
             "faults": faults(columns),
+            "state": pack_state(columns, size // 4),
             "charts": self.charts,
             "lines": self.lines.pack(columns, named, asked, size),
             "explanations": self._pack_explanations(size // 3),
