@@ -244,3 +244,10 @@ def test_lines_near_a_finding_are_kept_first(tmp_path: Path) -> None:
     assert lines["total"] == 2000
     assert set(api[1370:1430]) < set(texts(lines))
     assert texts(lines) == [api[place] for place in unpack(lines["place"])]
+
+
+def test_a_line_that_gave_an_empty_event_was_not_understood(tmp_path: Path) -> None:
+    log = Path(__file__).parents[1] / "cases/thread-number-taken-for-the-lock/app.log"
+    lines = lines_of(report(tmp_path, log, "--from", "infer"))
+    assert unpack(lines["number"]) == [2, 3, 4, 5, 6, 7]
+    assert lines["withheld"] == 1

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import cached_property
 from pathlib import Path
 
 import numpy as np
@@ -16,8 +17,10 @@ from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.inputs.server_logs import SKIPPED
 from tracekit.trace.columns import matching
-from tracekit.trace.trace import Trace
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import MAY_BE_TORN, Trace
 
+BOOKKEEPING = frozenset({"source", "line", "index", "time_ns", "true_time_ns", MAY_BE_TORN})
 MAX_OTHER_LINES = 4_000_000
 """About this many lines without an event are listed for one run."""
 TIMED_SAMPLE = 100
@@ -79,7 +82,18 @@ class Sources:
         if not names or source is None or source.texts is None or line is None:
             return np.empty(0, np.int64)
         is_named = isin(source.values, [source.code(name) for name in names])
-        return np.flatnonzero(is_named & source.present & line.present)
+        return np.flatnonzero(is_named & source.present & line.present & self._is_understood)
+
+    @cached_property
+    def _is_understood(self) -> Bool:
+        """Which events say something. A mapping may give an empty event for a line that it does not understand."""
+        trace = self.trace
+        if not _has_unused_input(trace):
+            return np.ones(len(trace), np.bool_)
+        is_understood = ~trace.is_kind(Kind.INTERNAL)
+        for name in trace.columns.keys() - BOOKKEEPING:
+            is_understood |= trace.columns[name].present
+        return is_understood
 
 
 def _list_endings(path: Path) -> list[str]:
@@ -105,8 +119,15 @@ def list_files(files: LogFiles, sources: Sources, *, with_others: bool) -> Itera
 def _is_all_used(trace: Trace, listed: FileLines) -> bool:
     """Whether the reader used every line that is not blank. An event names only the first line of a longer record."""
     total = len(listed.numbers) + listed.unlisted
-    accounts = [account for account in trace.accounts if account.source == listed.name and account.used == total]
-    return any(account.total == total or not (account.not_understood or trace.set_aside.count) for account in accounts)
+    for account in trace.accounts:
+        # Templates match single lines, and their account covers all runs of a file.
+        if account.source == listed.name and account.used == total and not account.templates:
+            return account.total == total or not _has_unused_input(trace)
+    return False
+
+
+def _has_unused_input(trace: Trace) -> bool:
+    return bool(trace.set_aside.count) or any(account.not_understood for account in trace.accounts)
 
 
 def _is_unused_log(trace: Trace, path: Path) -> bool:

@@ -1,6 +1,7 @@
 // @ts-check
 // The pane with the original lines of a run. It follows the cursor, and choosing a line moves the cursor.
 
+import { cursorOn, lastEvent } from "./cursor.js";
 import { el, number, plural, traced } from "./dom.js";
 import { search } from "./events.js";
 import { Lines } from "./lines_data.js";
@@ -8,7 +9,7 @@ import { RowList } from "./lines_list.js";
 import { findLines } from "./lines_search.js";
 
 /**
- * @typedef {{event: number, cut: ArrayLike<number> | null}} Cursor
+ * @typedef {import("./cursor.js").Cursor} Cursor
  * @typedef {object} Host
  * @property {(event: number) => void} pick selects an event and moves the cursor to it
  * @property {(event: number) => void} moveTo
@@ -18,6 +19,7 @@ import { findLines } from "./lines_search.js";
 
 /** A row is a line's index. The gap before a line is that index minus `GAP`, so that rows stay sorted. */
 const GAP = 0.5;
+const NOWHERE = cursorOn(new Int32Array(0));
 const FETCH_DELAY_MS = 200;
 
 export class LinesPane {
@@ -28,7 +30,7 @@ export class LinesPane {
   /** @type {number[]} */
   #rows = [];
   /** @type {Cursor} */
-  #cursor = { event: -1, cut: null };
+  #cursor = NOWHERE;
   /** The last event before the cursor, or -1. */
   #reached = -1;
   /** The row that the user chose, which stays current while the cursor is at this event. */
@@ -58,12 +60,17 @@ export class LinesPane {
     return /** @type {Lines} */ (this.#result?.lines ?? this.#held);
   }
 
+  /** The events of the lines that match the last search. */
+  get matchingEvents() {
+    return this.#result?.lines.eventsOf(this.#result.matches) ?? [];
+  }
+
   /** @param {any} packed see `page.schema.json` @param {any} run */
   async load(packed, run) {
     // The old lines and the old cursor refer to other events.
     this.#held = null;
     this.#result = null;
-    this.follow({ event: -1, cut: null });
+    this.follow(NOWHERE);
     this.#listRows();
     this.#command = run.show;
     const loading = packed ? Lines.open(packed, run.events) : Promise.resolve(null);
@@ -80,7 +87,7 @@ export class LinesPane {
     clearTimeout(this.#fetchTimer);
     const lines = this.#lines;
     if (!lines) return;
-    this.#reached = findLastEvent(lines.events, cursor);
+    this.#reached = lastEvent(lines.events, cursor);
     if (this.#chosen.row >= 0 && this.#chosen.event === cursor.event) {
       this.#setCurrent(this.#chosen.row);
       return;
@@ -88,7 +95,8 @@ export class LinesPane {
     this.#chosen.row = -1;
     const own = lines.lineOf(cursor.event);
     const near = lines.lineNear(this.#reached);
-    const row = search(this.#rows, own >= 0 ? own : near - GAP);
+    const isHeld = lines.lineOf(this.#reached) >= 0;
+    const row = search(this.#rows, isHeld ? near : near - GAP);
     this.list.current = this.#rows[row] === own ? row : -1;
     this.list.reveal(row);
     if (this.host.visit && this.#reached >= 0 && this.#rows[row] === near - GAP) {
@@ -111,7 +119,7 @@ export class LinesPane {
     if (query === this.#query && held === this.#held) {
       this.#result = result;
       this.#listRows();
-      this.#scrollToMark();
+      requestAnimationFrame(() => this.#scrollToMark()); // By then, a hidden pane has been shown.
     }
     if (!result) return { lines: held.count, events: [] };
     return { lines: result.total, events: result.lines.eventsOf(result.matches) };
@@ -218,9 +226,13 @@ export class LinesPane {
     const lines = this.#lines;
     const { events } = lines;
     const { cut } = this.#cursor;
-    if (!cut || !lines.isPlaced(line)) return null;
+    if (!cut.length || !lines.isPlaced(line)) return null;
     const event = lines.eventOf(line);
-    if (event >= 0) return events.index[event] < cut[events.process[event]] ? "before" : "after";
+    if (event >= 0) {
+      const passed = cut[events.process[event]];
+      if (passed < 0) return null; // The cut does not cross this lane.
+      return events.index[event] < passed ? "before" : "after";
+    }
     const anchor = lines.columns.anchor[line];
     if (this.#reached < 0 || anchor >= events.place(this.#reached)) return "after";
     // The line has no lane, so it is only known to be before the cut if all earlier events are.
@@ -243,22 +255,16 @@ export class LinesPane {
     }
     if (withheld) {
       const option = el("code", {}, "--report-lines all");
-      parts.push([`Left out for privacy: ${plural(withheld, "line")} without an event. Add `, option, "."]);
+      parts.push([`Left out for privacy: ${plural(withheld, "unused line")}. Add `, option, "."]);
     }
     if (lines.missing && !this.host.visit) {
       const command = el("code", {}, `${this.#command} --browser`);
       parts.push([`Left out for size: ${plural(lines.missing, "line")}. Run `, command, "."]);
     }
-    if (lines.columns.used.includes(0)) parts.push("Dimmed lines have no event in this run.");
+    if (lines.columns.used.includes(0)) parts.push("Unused lines are dimmed.");
     const sentences = [...parts, ...notes, this.#problem].filter(Boolean);
     this.status.replaceChildren(el("b", {}, heading), el("span", {}, sentences.map((sentence) => [" ", sentence])));
   }
-}
-
-/** @param {import("./events.js").Events} events @param {Cursor} cursor */
-function findLastEvent(events, { event, cut }) {
-  if (event >= 0 || !cut) return event;
-  return events.lanes.reduce((last, lane, process) => Math.max(last, lane[cut[process] - 1] ?? -1), -1);
 }
 
 /** @param {Lines | null} lines */

@@ -14,7 +14,7 @@ export class RowList {
   /** The row that is kept in view when the list changes its size or is shown. */
   #revealed = 0;
   #id = `current-line-${++lists}`;
-  /** Rows keep their elements while scrolling, so that selected text stays selected. @type {Map<number, HTMLElement>} */
+  /** Rows keep their elements while scrolling, so selected text stays selected. @type {Map<number, HTMLElement>} */
   #drawn = new Map();
 
   /**

@@ -36,7 +36,8 @@ async function findText(lines, query, askServer) {
     const request = [...reading.terms.map((term) => ["term", term]), ["whole", String(reading.wholeNumbers)]];
     const served = askServer ? await Lines.fetch(request, lines.events) : null;
     const matches = served ? [...served.texts.keys()] : await matchAll(lines.texts, patterns);
-    if (matches.length) return { lines: served ?? lines, matches, total: served?.packed.matches ?? matches.length, marks };
+    const total = served?.packed.matches ?? matches.length;
+    if (total) return { lines: served ?? lines, matches, total, marks };
   }
   return null;
 }
