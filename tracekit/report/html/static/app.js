@@ -47,8 +47,13 @@ export function start(pictures) {
 
   for (const [k, root] of roots.entries()) {
     const status = el("output", { class: "muted" });
-    const field = /** @type {HTMLInputElement} */ (el("input", { type: "search", placeholder: "/  find: n1 vote, term=2, before(n1:27)", "aria-label": "Find events", spellcheck: "false",
+    const example = reports[k].lines ? "any text" : "n1 vote";
+    const field = /** @type {HTMLInputElement} */ (el("input", { type: "search", placeholder: `/  find: ${example}, term=2, before(n1:27)`, "aria-label": "Find events", spellcheck: "false",
+      oninput: async () => {
+        if (!field.value) status.textContent = await reports[k].search("");
+      },
       onkeydown: async (/** @type {KeyboardEvent} */ key) => {
+        key.stopPropagation(); // Escape clears only the search, so that the cursor stays at the match.
         await reports[k].run?.events.read();
         if (key.key === "Enter") status.textContent = visible(await reports[k].search(field.value));
         if (key.key !== "Escape") return;

@@ -9,6 +9,7 @@ import { Dock } from "./dock.js";
 import { button, el, number, plural } from "./dom.js";
 import { search } from "./events.js";
 import { legend } from "./legend.js";
+import { LinesPane } from "./lines.js";
 import { firstInView, listing } from "./listing.js";
 import { Minimap } from "./minimap.js";
 import { note } from "./note.js";
@@ -52,7 +53,7 @@ export class Report {
   isRoaming = false;
   /** Whether a cursor at an event is drawn as a cut. */
   showsCut = false;
-  /** The pane of original lines, if the run has any. @type {any} */
+  /** The pane of original lines, if the run has any. @type {LinesPane | null} */
   lines = null;
   /** The events that the log lists. */
   listed = "";
@@ -93,6 +94,7 @@ export class Report {
     this.strip = el("footer", { class: "strip" });
     window.addEventListener("resize", () => this.run && !this.root.hidden && this.repaint());
     this.dock = new Dock(this);
+    if (data.lines) this.lines = this.#createLines();
     if (this.lines) this.dock.add("Lines", this.lines.root);
     this.dock.fit(data);
     root.append(this.strip, this.dock.root);
@@ -142,10 +144,34 @@ export class Report {
     await this.#charts();
   }
 
+  #createLines() {
+    const visit = (/** @type {string} */ name) => {
+      location.hash = `#${this.article.id}?e=${encodeURIComponent(name)}`;
+    };
+    return new LinesPane({
+      pick: (event) => {
+        this.showLanes(true);
+        if (this.cone?.event !== event) this.#pick(this.run.events.name(event));
+      },
+      moveTo: (event) => this.moveTo(event),
+      point: (event) => this.point(event),
+      visit: this.served ? visit : undefined,
+    });
+  }
+
   /** Gives the pane the lines that belong to the current events, once. */
   async #loadLines() {
     this.run.loadingLines ??= this.lines?.load(this.data.lines, this.run);
     await this.run.loadingLines;
+  }
+
+  /** After new lines have arrived, shows the cursor in them and their matches in the lanes. */
+  #markLines() {
+    const { lines, viewport } = this;
+    lines?.follow(this.cursor);
+    if (!lines || viewport?.found?.size !== 0) return;
+    viewport.found = new Set(lines.matchingEvents);
+    viewport.draw();
   }
 
   /**
@@ -163,7 +189,7 @@ export class Report {
     this.asked = query;
     this.data = data;
     Object.assign(this.run, run, { state, reach: null, loadingLines: null });
-    this.#loadLines().then(() => this.lines?.follow(this.cursor));
+    this.#loadLines().then(() => this.#markLines());
     this.viewport.axes.clear();
     this.viewport.found = this.query.trim() ? new Set(find(run.events, this.query).found) : null;
     return true;
@@ -534,7 +560,8 @@ export class Report {
     if (!run) return "";
     const inEvents = find(run.events, query);
     const inLines = await this.lines?.search(query) ?? { lines: 0, events: [] };
-    const found = [...new Set(inEvents.found.concat(inLines.events))].sort((a, b) => a - b);
+    // `n1` means the events of n1, and not all whose lines mention it.
+    const found = inEvents.found.length ? inEvents.found : inLines.events;
     const problem = inLines.lines ? "" : inEvents.problem;
     if (inLines.lines && query.trim()) this.dock.showPane("Lines");
     if (found.length) this.showLanes(true);
