@@ -34,8 +34,6 @@ MAX_LINE_LENGTH = 10_000
 MAX_SERVED = 5_000
 """Maximum lines in the server's response to a search, or to a request for a gap."""
 MIN_ROOM = 10_000
-EVENT_SIZE = 16
-"""Characters per event that the lines leave free if they can, so that recorded fields are not dropped for them."""
 MIN_LINE_SIZE = 4
 BLOCK = 2_000
 """Lines are compressed in blocks of this many, so that unpacking never freezes the page."""
@@ -58,15 +56,18 @@ class OriginalLines:
         """The lines of all files, in the run's order."""
         return merge(self.files, self.execution)
 
-    def pack(self, columns: Columns, named: Sequence[int], asked: Sequence[str], size: int) -> dict[str, Any] | None:
-        """Packs the lines for a page of `size` characters. Returns None if there are none to speak of.
+    def reserve(self, size: int) -> int:
+        """Returns how many characters of a page the events must leave for the lines."""
+        return size // 12 if self.files else 0
+
+    def pack(self, columns: Columns, named: Sequence[int], asked: Sequence[str], room: int) -> dict[str, Any] | None:
+        """Packs lines into about `room` characters. Returns None if the page gets no pane of lines.
 
         named, asked: the numbers of the findings' events and the names of those in view. Lines near them come first.
         """
         if self.choice == "none" or not (self.files or self._list_changed()):
             return None
-        spare = max(size // 12, size - EVENT_SIZE * len(columns.rows))
-        room = max(MIN_ROOM, min(size // 3, spare))
+        room = max(MIN_ROOM, room)
         ranked = self._rank(columns, named, asked)
         places, texts = self._read(ranked[: min(MAX_LINES, room // MIN_LINE_SIZE)])
         kept = len(places)

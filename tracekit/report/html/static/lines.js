@@ -48,6 +48,7 @@ export class LinesPane {
     this.status = el("p", { class: "lines-status muted" });
     this.list = new RowList("Log lines", {
       draw: (row) => this.#drawRow(row),
+      side: (row) => this.#findSide(this.#rows[row]) ?? "",
       step: (row) => this.#choose(row, false),
       activate: (row) => this.#choose(row, true),
     });
@@ -129,7 +130,7 @@ export class LinesPane {
     const lines = this.#lines;
     this.#chosen.row = -1;
     this.#rows = this.#result?.matches ?? listWithGaps(lines);
-    this.list.count = this.#rows.length;
+    this.list.reset(this.#rows.length);
     if (!lines) {
       this.list.reveal(0);
       return;
@@ -215,7 +216,7 @@ export class LinesPane {
     const suffix = `:${lines.columns.number[line]}`;
     const gutter = el("span", { class: "lines-gutter", title: file + suffix }, traced(file), suffix);
     const text = el("span", { class: "lines-text" }, markMatches(lines.texts[line], this.#result?.marks));
-    const element = el("div", { class: "lines-row", "data-side": this.#findSide(line) }, gutter, text);
+    const element = el("div", { class: "lines-row" }, gutter, text);
     element.classList.toggle("unused", !lines.columns.used[line]);
     element.addEventListener("pointerenter", () => this.host.point(lines.eventOf(line)));
     return element;
@@ -226,7 +227,7 @@ export class LinesPane {
     const lines = this.#lines;
     const { events } = lines;
     const { cut } = this.#cursor;
-    if (!cut.length || !lines.isPlaced(line)) return null;
+    if (!cut.length || !Number.isInteger(line) || !lines.isPlaced(line)) return null;
     const event = lines.eventOf(line);
     if (event >= 0) {
       const passed = cut[events.process[event]];

@@ -5,7 +5,7 @@ import { el } from "./dom.js";
 
 /** In pixels, as in `lines.css`. */
 const ROW_HEIGHT = 18;
-const SPARE_ROWS = 10;
+const SPARE_ROWS = 6;
 let lists = 0;
 
 export class RowList {
@@ -13,13 +13,17 @@ export class RowList {
   current = -1;
   /** The row that is kept in view when the list changes its size or is shown. */
   #revealed = 0;
-  #id = `current-line-${++lists}`;
+  #id = `lines-${++lists}`;
   /** Rows keep their elements while scrolling, so selected text stays selected. @type {Map<number, HTMLElement>} */
   #drawn = new Map();
 
   /**
    * @param {string} label
-   * @param {{draw: (row: number) => HTMLElement, step: (row: number) => void, activate: (row: number) => void}} rows
+   * @param {object} rows
+   * @param {(row: number) => HTMLElement} rows.draw
+   * @param {(row: number) => string} rows.side where a row lies relative to the cursor
+   * @param {(row: number) => void} rows.step
+   * @param {(row: number) => void} rows.activate
    */
   constructor(label, rows) {
     this.rows = rows;
@@ -30,15 +34,20 @@ export class RowList {
     new ResizeObserver(() => requestAnimationFrame(() => this.reveal(this.#revealed))).observe(this.root);
   }
 
-  /** Draws the rows again, and scrolls to one unless it is in view. @param {number} row */
+  /** Forgets the rows. The next `reveal` draws the new ones. @param {number} count */
+  reset(count) {
+    this.count = count;
+    this.#drawn.clear();
+    this.content.style.minHeight = `${count * ROW_HEIGHT}px`;
+  }
+
+  /** Updates the rows, and scrolls to one unless it is in view. @param {number} row */
   reveal(row) {
-    const { root, content } = this;
+    const { root } = this;
     this.#revealed = row;
-    content.style.minHeight = `${this.count * ROW_HEIGHT}px`;
     const top = row * ROW_HEIGHT;
     const isNear = top >= root.scrollTop - ROW_HEIGHT && top <= root.scrollTop + root.clientHeight;
     if (!isNear) root.scrollTop = top - ROW_HEIGHT * Math.floor(root.clientHeight / ROW_HEIGHT / 2);
-    this.#drawn.clear();
     this.#fill();
     const bottom = top + (this.#drawn.get(row)?.offsetHeight ?? 0);
     root.scrollTop = Math.min(top, Math.max(root.scrollTop, bottom - root.clientHeight));
@@ -52,6 +61,10 @@ export class RowList {
     const drawn = new Map();
     for (let row = first; row < end; row++) drawn.set(row, this.#drawn.get(row) ?? this.#draw(row));
     this.#drawn = drawn;
+    for (const [row, element] of drawn) {
+      element.setAttribute("aria-selected", String(row === this.current));
+      element.setAttribute("data-side", this.rows.side(row));
+    }
 
     const elements = [...drawn.values()];
     for (const child of [...content.children]) if (!elements.includes(child)) child.remove();
@@ -59,7 +72,7 @@ export class RowList {
       if (!element.parentNode) content.insertBefore(element, content.children[index] ?? null);
     }
     content.style.paddingTop = `${first * ROW_HEIGHT}px`;
-    if (drawn.has(this.current)) root.setAttribute("aria-activedescendant", this.#id);
+    if (drawn.has(this.current)) root.setAttribute("aria-activedescendant", drawn.get(this.current).id);
     else root.removeAttribute("aria-activedescendant");
   }
 
@@ -67,10 +80,9 @@ export class RowList {
   #draw(row) {
     const element = this.rows.draw(row);
     element.setAttribute("role", "option");
-    element.setAttribute("aria-selected", String(row === this.current));
     element.setAttribute("aria-posinset", String(row + 1));
     element.setAttribute("aria-setsize", String(this.count));
-    if (row === this.current) element.id = this.#id;
+    element.id = `${this.#id}-${row}`;
     element.addEventListener("click", () => {
       const isCopying = Boolean(getSelection()?.toString());
       if (!isCopying) this.rows.activate(row);
