@@ -267,12 +267,13 @@ class Report:
             "faults": faults(columns),
             "state": pack_state(columns, size // 4),
             "charts": self.charts,
-            "lines": self.lines.pack(columns, named, asked, size),
             "explanations": self._pack_explanations(size // 3),
             "show": shell.command("show", *self.arguments),
             "quoted": _quoted_events(execution.trace.processes),
         }
-        return data | {"events": columns.pack(named, size - len(str(data)))}
+        data["events"] = columns.pack(named, size - len(str(data)) - self.lines.reserve(size))
+        data["lines"] = self.lines.pack(columns, named, asked, min(size // 3, size - len(str(data))))
+        return data
 
     def _overview(self, columns: Columns) -> dict[str, Any]:
         """The picture of the whole run, in the form of a finding: its leaders, or a snapshot."""
