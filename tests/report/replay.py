@@ -138,7 +138,7 @@ def replay_pbft(events):
         elif name == "stable_checkpoint":
             cells["checkpoint"] = event["pbft.sequence"]
         elif name in reached:
-            if cells["view"] is None:  # A Byzantine replica records only its messages.
+            if "pbft.view" not in events[0]:  # A Byzantine replica records only its messages.
                 cells["view"] = event["pbft.view"]
             slot = f"sequence {event['pbft.sequence']}"
             cells[f"{slot}: phase"] = max(reached[name], cells.get(f"{slot}: phase"), key=phases.index)
@@ -161,7 +161,7 @@ def replay_locks(events, lanes):
         if "lock.lease_ns" not in event:
             return ""
         end = event["true_time_ns"] - origin + event["lock.lease_ns"]
-        return f" token {event['lock.token']} until {end // 10**6} ms"
+        return f" token {event['lock.token']} until {end // 1000 / 1000:.10g} ms"
 
     cells = {}
     granted = {}
