@@ -86,7 +86,7 @@ def test_a_file_shows_its_gaps_and_a_server_fills_them(
     result.write_html(tmp_path / "report.html")
     tab.open(tmp_path / "report.html")
     tab.drawn()
-    assert re.search("1 unused line. Add --report-lines all.*1,900 lines.*--browser", tab.text(".lines-status"))
+    assert re.search("1 unused line. Use analyze --report-lines all.*1,900 lines.*--browser", tab.text(".lines-status"))
     tab.page.locator(".lines-list").press("End")
     assert re.fullmatch(r"⋯ 1,7\d\d lines left out", tab.text(".lines-gap[aria-selected=true]"))
     assert tab.page.locator(".lines-row").count() < 40

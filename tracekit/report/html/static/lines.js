@@ -255,8 +255,8 @@ export class LinesPane {
       parts.push(`The first ${number(result.matches.length)} are listed.`);
     }
     if (withheld) {
-      const option = el("code", {}, "--report-lines all");
-      parts.push([`Left out for privacy: ${plural(withheld, "unused line")}. Add `, option, "."]);
+      const option = el("code", {}, "analyze --report-lines all");
+      parts.push([`Left out for privacy: ${plural(withheld, "unused line")}. Use `, option, "."]);
     }
     if (lines.missing && !this.host.visit) {
       const command = el("code", {}, `${this.#command} --browser`);
