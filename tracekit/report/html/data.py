@@ -17,7 +17,7 @@ import numpy as np
 from tracekit.analysis.blame import causes_first
 from tracekit.analysis.causes import FAMILIES, with_server_events
 from tracekit.analysis.causes.around import Nearby, find_surroundings
-from tracekit.analysis.result import RunResult
+from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.base import shell
 from tracekit.base.statements import code_of, facts_of
 from tracekit.execution import Execution
@@ -35,6 +35,8 @@ from tracekit.report.html.charts import charts
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
+from tracekit.report.html.lines import OriginalLines
+from tracekit.report.html.lines_privacy import withhold_examples
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
 from tracekit.report.html.states import pack_state
@@ -67,6 +69,7 @@ class Report:
     Attributes
     ----------
     arguments: what makes a command read this run again.
+    which_lines: which original lines the page may have (`lines_privacy.CHOICES`).
     """
 
     def __init__(
@@ -76,6 +79,7 @@ class Report:
         path = result.trace.path or "TRACE"
         is_joined = ", " in path and not os.path.lexists(path)  # Then it only lists the names of the logs.
         self.arguments: Sequence[str] = shell.inputs(["TRACE" if is_joined else path])
+        self.which_lines = "used"
 
     @cached_property
     def checks(self) -> list[CheckResult]:
@@ -86,6 +90,11 @@ class Report:
     def drawn(self) -> Execution:
         """The run together with the servers' log lines that causes rest on. No check has seen those."""
         return with_server_events(self.execution, self.checks)
+
+    @cached_property
+    def lines(self) -> OriginalLines:
+        """The lines of the run's text files."""
+        return OriginalLines(self.drawn, self.which_lines)
 
     @cached_property
     def articles(self) -> list[Article]:
@@ -173,9 +182,14 @@ class Report:
         return verdict_line(self.result)
 
     @property
+    def summary(self) -> TraceSummary:
+        """The summary of the input, without the lines that the page may not have."""
+        return withhold_examples(self.result.trace, self.which_lines)
+
+    @property
     def read(self) -> list[str]:
         """What became of the input, worded as in the terminal."""
-        return [*describe_accounts(self.result.trace.accounts, verbose=True), *self.result.notes]
+        return [*describe_accounts(self.summary.accounts, verbose=True), *self.result.notes]
 
     @property
     def guesses(self) -> list[dict[str, str]]:
@@ -267,7 +281,9 @@ class Report:
             "show": shell.command("show", *self.arguments),
             "quoted": _quoted_events(execution.trace.processes),
         }
-        return data | {"events": columns.pack(named, size - len(str(data)))}
+        data["events"] = columns.pack(named, size - len(str(data)) - self.lines.reserve(size))
+        data["lines"] = self.lines.pack(columns, named, asked, min(size // 3, size - len(str(data))))
+        return data
 
     def _overview(self, columns: Columns) -> dict[str, Any]:
         """The picture of the whole run, in the form of a finding: its leaders, or a snapshot."""
