@@ -146,6 +146,15 @@ def test_a_secret_in_an_unused_line_needs_the_option(tmp_path: Path, reader: str
     assert private in texts(lines_of(page))
 
 
+@pytest.mark.parametrize("text", ["authorizing cart:1 with", "restarted with"])
+def test_one_known_word_does_not_put_a_servers_line_into_the_report(tmp_path: Path, text: str) -> None:
+    applied = f"{stamp(101)} INFO [replica-1] applied key=cart:1 value=1"
+    write(tmp_path / "logs/replica-1.log", [applied, f"{stamp(120)} INFO [replica-1] {text} {SECRET}"])
+    page = report(tmp_path, write(tmp_path / "logs/api.log", calls(5)), tmp_path / "logs")
+    assert applied in texts(lines_of(page))
+    assert not has_secret(page)
+
+
 def test_the_api_chooses_lines_too(tmp_path: Path) -> None:
     result = tracekit.analyze(write(tmp_path / "api.log", calls(3)))
     result.write_html(tmp_path / "report.html", lines="none")

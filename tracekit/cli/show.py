@@ -226,7 +226,8 @@ def _around(execution: Execution, event: str) -> str:
 def _state_at(execution: Execution, event: str) -> str:
     from tracekit.analysis.causes import with_server_events
     from tracekit.base.words import clean
-    from tracekit.report.html.axis import Numbering, describe_order
+    from tracekit.report.html.axis import Numbering
+    from tracekit.report.state.caveats import describe_caveats
     from tracekit.report.state.text import format_state
 
     execution = with_server_events(execution, ())
@@ -234,7 +235,7 @@ def _state_at(execution: Execution, event: str) -> str:
     place = execution.trace.source(row)
     head = f"after {execution.trace.event(row)}   {execution.text(row)}" + (f"   ({place})" if place else "")
     tables = format_state(execution, execution.derive(Numbering).position, row, width())
-    return f"{clean(head)}\n\n{tables}\n{describe_order(execution)}".rstrip()
+    return f"{clean(head)}\n\n{tables}\n{describe_caveats(execution)}".rstrip()
 
 
 def _matching_events(execution: Execution, expression: str) -> str:

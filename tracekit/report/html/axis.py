@@ -66,16 +66,6 @@ def in_order(execution: Execution, times: Times) -> Rows:
     return program.rows[order_by(time, clock, np.arange(len(clock)))]
 
 
-def describe_order(execution: Execution) -> str:
-    """Says how far the other processes are taken to be at an event. Empty if the recording shows that exactly."""
-    times = execution.derive(Times)
-    if len(execution.trace.processes) < 2 or (times.name in ("true_time_ns", "index") and times.present.all()):
-        return ""
-    if times.name == "time_ns":
-        return "Processes are lined up by their own clocks."
-    return "No clock lines up the processes, so this is only one of the states that the run may have been in."
-
-
 def last_recorded(execution: Execution, present: NDArray[np.bool_]) -> Rows:
     """Shape (n,): for each event, the row of its process's latest value up to and including it, or -1."""
     program = execution.program_order

@@ -36,7 +36,7 @@ from tracekit.report.html.columns import Columns
 from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
 from tracekit.report.html.lines import OriginalLines
-from tracekit.report.html.lines_privacy import withhold_examples
+from tracekit.report.html.lines_privacy import find_guessed_events, withhold_examples
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
 from tracekit.report.html.states import pack_state
@@ -94,7 +94,8 @@ class Report:
     @cached_property
     def lines(self) -> OriginalLines:
         """The lines of the run's text files."""
-        return OriginalLines(self.drawn, self.which_lines)
+        guessed = find_guessed_events(self.drawn, len(self.execution.trace), self._named_events())
+        return OriginalLines(self.drawn, self.which_lines, guessed)
 
     @cached_property
     def articles(self) -> list[Article]:

@@ -16,7 +16,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.analysis.causes.log_files import LogFiles, read_pieces
-from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.words import count, listed
 from tracekit.execution import Execution
 from tracekit.formats.text import joined_lines
@@ -40,13 +40,17 @@ BLOCK = 2_000
 
 
 class OriginalLines:
-    """The lines of one run's text files. choice: which of them a page may have (``lines_privacy.py``)."""
+    """The lines of one run's text files.
 
-    def __init__(self, execution: Execution, choice: str) -> None:
+    choice: which of them a page may have (``lines_privacy.py``).
+    is_guessed: which events do not make their lines count as understood.
+    """
+
+    def __init__(self, execution: Execution, choice: str, is_guessed: Bool) -> None:
         self.execution = execution
         self.choice = choice
         self.logs = LogFiles(execution.trace)
-        self.sources = Sources(execution.trace)
+        self.sources = Sources(execution.trace, is_private=is_guessed & (choice != "all"))
         self.files: list[FileLines] = []
         if choice != "none":
             self.files = list(list_files(self.logs, self.sources, with_others=choice == "all"))

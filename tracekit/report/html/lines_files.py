@@ -53,8 +53,9 @@ class FileLines:
 class Sources:
     """Finds the file behind each event's `source`, among those that the user gave."""
 
-    def __init__(self, trace: Trace) -> None:
+    def __init__(self, trace: Trace, is_private: Bool) -> None:
         self.trace = trace
+        self.is_private = is_private
         self.is_skipped = {
             path: any(note.startswith(f"skipped {path}: ") for note in trace.notes) for path in trace.files
         }
@@ -82,7 +83,7 @@ class Sources:
         if not names or source is None or source.texts is None or line is None:
             return np.empty(0, np.int64)
         is_named = isin(source.values, [source.code(name) for name in names])
-        return np.flatnonzero(is_named & source.present & line.present & self._is_understood)
+        return np.flatnonzero(is_named & source.present & line.present & self._is_understood & ~self.is_private)
 
     @cached_property
     def _is_understood(self) -> Bool:

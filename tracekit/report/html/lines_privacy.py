@@ -5,11 +5,15 @@ The exception is input that may have hidden an event. It is the reason for a ver
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 
 from tracekit.analysis.result import TraceSummary
+from tracekit.base.arrays import Bool
 from tracekit.errors import TracekitError
-from tracekit.trace.trace import SkipKind, skip_kind
+from tracekit.execution import Execution
+from tracekit.report.html.axis import Numbering
+from tracekit.trace.trace import SkipKind, having, skip_kind
 
 CHOICES = ("used", "all", "none")
 WITHHELD = "(left out; --report-lines all shows it)"
@@ -22,6 +26,19 @@ def validate_choice(choice: str) -> str:
             "TK341", f"{choice!r} is not a choice of lines", at="lines", help="choose used, all or none"
         )
     return choice
+
+
+def find_guessed_events(drawn: Execution, checked: int, quoted: Iterable[str]) -> Bool:
+    """Which events come from searched lines of which only a word was recognized, such as "restarted".
+
+    checked: how many rows the checks saw.
+    quoted: the events of the findings, whose lines the page has anyway.
+    """
+    is_guessed = ~having(drawn.trace, "value")
+    is_guessed[:checked] = False
+    numbering = drawn.derive(Numbering)
+    is_guessed[numbering.rows[numbering.positions(quoted)]] = False
+    return is_guessed
 
 
 def withhold_examples(summary: TraceSummary, choice: str) -> TraceSummary:

@@ -12,9 +12,9 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Int64, Rows, combine_codes, unique
-from tracekit.report.html.axis import describe_order
 from tracekit.report.html.columns import Columns, pack_cells
 from tracekit.report.html.packing import SAFE_INTEGER, numbers, shorten
+from tracekit.report.state.caveats import describe_caveats
 from tracekit.report.state.model import ALL_KEYS, NEVER, Lifetimes, LogTree, Series, StateTable, Values
 from tracekit.report.state.tables import find_outages, state_tables
 from tracekit.report.state.variables import pair_neighbors
@@ -33,7 +33,7 @@ def pack_state(columns: Columns, room: int) -> Packed:
         "tables": [table for table in tables if table],
         "down": packer.pack_series(execution.derive(find_outages), np.empty(0, np.int64)),
         "omitted": packer.omitted,
-        "order": describe_order(execution),
+        "caveats": describe_caveats(execution),
         "components": execution.trace.components,
     }
 

@@ -149,7 +149,7 @@ export async function openState(packed, events) {
   const tables = [];
   for (const table of packed.tables) tables.push(await openTable(table, events));
   const down = await Series.open(packed.down, events);
-  return { events, tables, down, omitted: packed.omitted, order: packed.order, components: packed.components };
+  return { events, tables, down, omitted: packed.omitted, caveats: packed.caveats, components: packed.components };
 }
 
 /**

@@ -204,8 +204,8 @@ function describeComponents({ events, components }, table) {
 }
 
 /** @param {State} state */
-function describeLimits({ tables, omitted, order }) {
+function describeLimits({ tables, omitted, caveats }) {
   if (!tables.length && !omitted.length) return "This run records no state of its processes.";
   const leftOut = omitted.length ? `Left out to keep the report small: ${omitted.join(", ")}. tracekit show --at has all.` : "";
-  return `${UNKNOWN} is unknown, and ${NOTHING} means that nothing is recorded. ${order} ${leftOut}`;
+  return `${UNKNOWN} is unknown, and ${NOTHING} means that nothing is recorded. ${caveats} ${leftOut}`;
 }

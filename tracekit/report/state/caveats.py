@@ -1,0 +1,25 @@
+"""Says what a displayed state rests on, beyond the recorded events."""
+
+from __future__ import annotations
+
+from tracekit.analysis.causes.drawn import DrawnRun
+from tracekit.execution import Execution
+from tracekit.report.times import Times
+
+
+def describe_caveats(execution: Execution) -> str:
+    """A sentence for each caveat, or an empty string."""
+    sentences = [_describe_order(execution)]
+    if isinstance(execution, DrawnRun) and "replica.deliver" in execution.trace.names:
+        sentences.append("Replicas' values are guessed from the words in their logs.")
+    return " ".join(filter(None, sentences))
+
+
+def _describe_order(execution: Execution) -> str:
+    """Says how far the other processes are taken to be at an event. Empty if the recording shows that exactly."""
+    times = execution.derive(Times)
+    if len(execution.trace.processes) < 2 or (times.name in ("true_time_ns", "index") and times.present.all()):
+        return ""
+    if times.name == "time_ns":
+        return "Processes are lined up by their own clocks."
+    return "No clock lines up the processes, so this is only one of the states that the run may have been in."
