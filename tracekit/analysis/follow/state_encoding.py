@@ -23,7 +23,7 @@ from tracekit.trace.accounts import Account, Shape
 from tracekit.trace.guesses import Guess
 from tracekit.trace.trace import Trace
 
-ROW_FIELDS = ("process", "seq", "kind", "kept", "columns", "fragment", "outline")
+ROW_FIELDS = ("process", "seq", "kind", "kept", "columns", "fragment", "outline", "fingerprints")
 """The fields of a trace that go into its Arrow stream, or are not stored."""
 ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     SentIds: ("ranges", "remembered"),
