@@ -31,6 +31,11 @@ def has_markers(execution: Execution) -> bool:
 )  # fmt: skip
 def chandy_lamport(s: Snapshots) -> Finding:
     """Snapshots with markers follow the algorithm's rules, and record a state the system can have been in."""
+    return judge_markers(s)
+
+
+def judge_markers(s: Snapshots) -> Finding:
+    """Applies all rules to the snapshots that are taken with markers."""
     c = s.channels(s.marked)
     return judge(
         s, c, *once(s, c), *marker_sending_rule(s, c), *marker_receiving_rule(s, c), *reliable_channels(s, c),

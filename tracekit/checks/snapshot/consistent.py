@@ -36,6 +36,11 @@ NO_EVIDENCE = (
 )  # fmt: skip
 def consistent(r: Recorded) -> Finding:
     """The recorded states of each snapshot form a consistent cut, and add up to the total with their channels."""
+    return judge_results(r)
+
+
+def judge_results(r: Recorded) -> Finding:
+    """Judges the cuts and the totals, as far as the log shows them."""
     cuts = judge_cuts(r)
     totals = judge_totals(r, has_cuts=cuts is not None)
     findings = [finding for finding in (cuts, totals) if finding]

@@ -46,12 +46,12 @@ def judge_cuts(r: Recorded) -> Finding | None:
     matched = ~messages.stray & (messages.received < UNRECORDED)
     has_ids = bool(matched.any()) and len(placed) > 0
     has_vectors = bool((_has_vector(s, r.state_at).sum(axis=1) > 1).any())
-    if has_vectors and (not has_ids or messages.stray.any() or _are_logged_last(s, placed)):
+    if has_vectors and (not has_ids or messages.stray.any() or are_logged_last(s, placed)):
         return _by_vectors(r)
     return _by_ids(r) if has_ids else None
 
 
-def _are_logged_last(s: Snapshots, states: Int64) -> bool:
+def are_logged_last(s: Snapshots, states: Int64) -> bool:
     """Whether no process sends or receives after its first state, as when it prints all of them at its exit."""
     first_state = np.full(len(s.names), UNRECORDED)
     np.minimum.at(first_state, s.process[states], states)
@@ -67,7 +67,7 @@ def _is_like_a_marker(s: Snapshots) -> Bool:
     return is_suggestive[s.texts("name")]
 
 
-def _may_trigger(s: Snapshots) -> Bool:
+def possible_triggers(s: Snapshots) -> Bool:
     """Shape (n,): the receipts that a recorded state may leave out, although they precede it."""
     receipts = np.flatnonzero(s.kind(Kind.RECEIVE))
     may_trigger = _is_like_a_marker(s) & ~s.present("snapshot.value")
@@ -99,7 +99,7 @@ def _by_ids(r: Recorded) -> Finding:
 
     channel, message = s.traffic.early(c, *s.cut(c))
     # A state under a reused id may be a later report of the first one.
-    is_unclear = _may_trigger(s)[s.computation.received[message]] | r.is_reused[number[channel]]
+    is_unclear = possible_triggers(s)[s.computation.received[message]] | r.is_reused[number[channel]]
     is_proven = isin(np.arange(len(c)), channel[~is_unclear])
     shown = ~is_unclear | ~is_proven[channel]
     finding = forbid_crossings(s, c, (channel[shown], message[shown]), ~is_proven, MAY_BE_TRIGGER)
@@ -196,6 +196,6 @@ def _component(s: Snapshots, at: Int64, process: Int64) -> Int64:
 
 def _last_receipt(s: Snapshots, states: Int64) -> Int64:
     """The last receipt of the computation that each state includes and that has a vector clock, or `UNRECORDED`."""
-    receipts = np.flatnonzero(s.kind(Kind.RECEIVE) & s.present("vclock") & ~s.own & ~_may_trigger(s))
+    receipts = np.flatnonzero(s.kind(Kind.RECEIVE) & s.present("vclock") & ~s.own & ~possible_triggers(s))
     last = np.append(receipts, -1)[np.searchsorted(receipts, s.end_of_state(states)) - 1]
     return np.where(last >= s.begin[states], last, UNRECORDED)

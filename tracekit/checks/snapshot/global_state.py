@@ -17,7 +17,7 @@ from tracekit.checks.rules.rule import Finding, every, together
 from tracekit.checks.snapshot.amounts import Amounts
 from tracekit.checks.snapshot.reading import Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes, Pairs
-from tracekit.checks.snapshot.violations import Subject, describe_violation, forbid, snapshot_name
+from tracekit.checks.snapshot.violations import Describer, Subject, describe_violation, forbid, snapshot_name
 from tracekit.order.cuts import Cut
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
@@ -58,7 +58,7 @@ def _once(s: Snapshots, c: Channels, sort: str) -> Finding:
     def describe(notes: Notes) -> Violation:
         return describe_violation(s, anomaly, notes, subject, sentence, notes.at[:3], times=len(notes))
 
-    return Finding(len(alike), several, describe, lambda: several)
+    return Finding(len(alike), several, Describer(describe, lambda notes: notes.snapshot[0]), lambda: several)
 
 
 def consistent(s: Snapshots, c: Channels) -> Finding:
@@ -102,7 +102,7 @@ def total_conserved(s: Snapshots, whole: Channels) -> Finding:
     if not s.logs_each_channel:
         adds_up |= (held < totals.max(initial=0)) | (not amounts.never_negative)
     why = Statement(Why.EVENTS_MISSING, "another process may have taken part")
-    return every(cases, unless(strangers, answer(adds_up)), describe, why)
+    return every(cases, unless(strangers, answer(adds_up)), Describer(describe, cases.snapshot.take), why)
 
 
 def wrong_total(held: int, total: int) -> str:

@@ -34,6 +34,11 @@ def has_colors(execution: Execution) -> bool:
 )  # fmt: skip
 def lai_yang(s: Snapshots) -> Finding:
     """Snapshots with colored messages follow the algorithm's rules, and record a state the system can have been in."""
+    return judge_colors(s)
+
+
+def judge_colors(s: Snapshots) -> Finding:
+    """Applies all rules to the snapshots that are taken without markers."""
     snapshots = np.append(s.notes["sender_recorded"].snapshot, s.notes["channel_recorded"].snapshot)
     if (s.texts("snapshot.id") >= 0).any() or (snapshots < 1).any():
         why = Statement(Why.FIELD_MISSING, "colors are snapshot numbers, but snapshot.id is not a positive integer")

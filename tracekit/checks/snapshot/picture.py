@@ -1,21 +1,55 @@
-"""Pictures a snapshot that is correct: its cut, and the events that recorded its states."""
+"""Pictures a snapshot: its cut, and the events that recorded its states."""
 
 from __future__ import annotations
 
-from tracekit.checks.snapshot.reading import Snapshots
-from tracekit.checks.snapshot.violations import snapshot_name
+import numpy as np
+
+from tracekit.base.arrays import Int64
+from tracekit.checks.snapshot.ledger import Ledgers
+from tracekit.checks.snapshot.reading import MAX_PICTURED_MARKERS, Snapshots
+from tracekit.checks.snapshot.traffic import UNRECORDED
 from tracekit.execution import Execution
 from tracekit.results import Violation
+from tracekit.trace.schema import Kind
 
 MAX_STATES = 12
 """The most recorded states that are numbered."""
 
 
-def snapshot_picture(execution: Execution, name: int | str) -> Violation:
+def snapshot_picture(ledgers: Ledgers, number: int) -> Violation:
     """One snapshot in the form of a finding, so that the report can draw it like one."""
+    s = ledgers.s
+    states = ledgers.catalog.select(ledgers.r.states, number)
+    rows = s.rows[states.at[:MAX_STATES]]
+    rows = rows[s.execution.happens_before.lamport(rows).argsort(kind="stable")]
+    cut = ledgers.find_cut(states)
+    starts = s.execution.program_order.starts
+    counts = {s.names[process]: int(cut[process] - starts[process]) for process in np.flatnonzero(cut < UNRECORDED)}
+    markers = _find_crossing_markers(s, cut)
+    moment = None
+    if counts and len(markers) <= MAX_PICTURED_MARKERS:
+        name = ledgers.catalog.names[number]
+        moment = {"picture": "cut", "cut": counts, "snapshot": name, "markers": list(map(s.event, markers))}
+    return Violation("snapshot", "", s.execution.witness(rows), moment=moment)
+
+
+def _find_crossing_markers(s: Snapshots, cut: Int64) -> Int64:
+    """Finds the sends of the algorithm's own messages that cross a cut. They are not part of any state."""
+    sent, received, lost = s.execution.derive(_list_markers)
+    sender_cut = cut[s.process[sent]]
+    receiver_cut = cut[s.process[received]]
+    crosses = (sent < sender_cut) != (received < receiver_cut)
+    crosses &= np.maximum(sender_cut, receiver_cut) < UNRECORDED
+    return np.append(sent[crosses], lost[lost < cut[s.process[lost]]])
+
+
+def _list_markers(execution: Execution) -> tuple[Int64, Int64, Int64]:
+    """Returns the positions of both ends of the algorithm's messages, and of its sends that were never received."""
     s = execution.derive(Snapshots)
-    states = s.notes["sender_recorded"]
-    own = [at for at, code in zip(states.at, states.snapshot, strict=True) if snapshot_name(s, code) == name]
-    rows = s.rows[own[:MAX_STATES]]
-    rows = rows[execution.happens_before.lamport(rows).argsort(kind="stable")]
-    return Violation("snapshot", "", execution.witness(rows), moment=s.picture((), {"snapshot": name}))
+    edges = execution.happens_before.edges()
+    sent = s.positions[edges.sources]
+    received = s.positions[edges.targets]
+    is_marker = s.own & s.kind(Kind.SEND, Kind.RECEIVE)
+    is_own = is_marker[sent] | is_marker[received]
+    lost = s.positions[execution.messages.undelivered]
+    return sent[is_own], received[is_own], lost[is_marker[lost]]

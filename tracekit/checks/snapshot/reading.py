@@ -200,8 +200,10 @@ class Snapshots(Timeline):
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """The cut: how many events each process's recorded state includes, for the processes that have one."""
         states = self.notes["sender_recorded"]
-        names = {code: self.value("snapshot.id", at) for code, at in zip(states.snapshot, states.at, strict=True)}
-        own = states[isin(states.snapshot, [code for code, name in names.items() if name == facts.get("snapshot")])]
+        column = self.trace.get("snapshot.id")
+        name = facts.get("snapshot")
+        code = column.code(name) if column is not None and isinstance(name, str) else name
+        own = states[states.snapshot == code]
         if not len(own) or len(self.notes["marker_sent"]) > MAX_PICTURED_MARKERS:
             return None
         first, starts = self.end_of_state(own.at), self.execution.program_order.starts

@@ -8,6 +8,7 @@ from typing import Any, Literal
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.rules.answers import answer, unless
@@ -18,6 +19,18 @@ from tracekit.results import Violation
 
 Subject = Literal["channel", "sender", "receiver", "snapshot"]
 """What a violation is about: a channel, the process at one of its ends, or the snapshot as a whole."""
+
+
+@immutable
+class Describer:
+    """Describes the broken cases of a rule. It can also name a case's snapshot, which is much cheaper."""
+
+    describe: Callable[[Any], Violation]
+    snapshot_of: Callable[[Any], Any]
+
+    def __call__(self, case: Any) -> Violation:
+        """Describes one case."""
+        return self.describe(case)
 
 
 def forbid(
@@ -69,7 +82,7 @@ def forbid(
         return describe_violation(s, anomaly, c[[i]], subject, sentence, events, messages, line, **words)
 
     answers = answer(~isin(np.arange(len(c)), channel))
-    return every(c, unless(doubt, answers), describe, why, certain=~missing & certain)
+    return every(c, unless(doubt, answers), Describer(describe, c.snapshot.take), why, certain=~missing & certain)
 
 
 def describe_violation(

@@ -1,17 +1,22 @@
-"""What the page says about the run as a whole: what holds, the ladder of consistency models, and a snapshot."""
+"""What the page says about the run as a whole: what holds, the ladder of consistency models, and what is open."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 from functools import cache
 
+from tracekit.analysis.result import RunResult
+from tracekit.base import shell
 from tracekit.base.immutable import immutable_value
+from tracekit.base.words import count
 from tracekit.checks.consistency.ladder import FAMILIES, IMPLIES, RELATED, implied
-from tracekit.execution import Execution
 from tracekit.report.headline import BACKGROUND, what_holds
 from tracekit.report.html.article import Article
 from tracekit.results import CheckResult, Verdict
+from tracekit.trace.accounts import DRAFTED
+
+DESCRIBE_LINES = "for a text log, say what the lines that matter mean: --line 'TEXT => VERB' (tracekit explain lines)"
+LIST_FIELDS = "tracekit explain mapping, which lists the fields that checks need"
 
 
 @immutable_value
@@ -55,11 +60,39 @@ def _depth(model: str) -> int:
     return max((_depth(stronger) + 1 for stronger, weaker in IMPLIES.items() if model in weaker), default=0)
 
 
-def first_snapshot(held: Sequence[Article], execution: Execution) -> Article | None:
-    """The first snapshot that a check has certified, with its recorded states as the steps of a story."""
-    for article in held:
-        if article.check.check.startswith("snapshot.") and article.check.certificate:
-            from tracekit.checks.snapshot.picture import snapshot_picture
+@immutable_value
+class Advice:
+    """What an UNKNOWN run says on its first screen, besides the reasons of the check that it opens on.
 
-            return replace(article, violation=snapshot_picture(execution, article.check.certificate[0]["snapshot"]))
-    return None
+    Attributes
+    ----------
+    reasons: why it is unknown, if that belongs to no check.
+    others: the other required checks that are unknown.
+    steps: what to try, for all checks together.
+    """
+
+    reasons: tuple[str, ...]
+    others: tuple[Article, ...]
+    steps: tuple[str, ...]
+
+
+def advise(result: RunResult, unknown: Sequence[Article]) -> Advice | None:
+    """Collects the next steps that the terminal spreads over its output. Returns None unless the run is UNKNOWN."""
+    if result.verdict is not Verdict.UNKNOWN:
+        return None
+    accounts = result.trace.accounts
+    steps = [step for article in unknown for step in article.check.tried]
+    drafts = [account for account in accounts if account.reader == DRAFTED]
+    if drafts and not any("--line" in step for step in steps):
+        steps.append(DESCRIBE_LINES)
+    reasons = []
+    if unknown:
+        steps += [shell.command("explain", unknown[0].check.check)] if unknown[0].about else []
+    else:
+        reasons.append("No required check found anything to examine.")
+        if unread := sum(account.not_understood for account in accounts):
+            reasons.append(f"tracekit did not understand {count(unread, accounts[0].unit)}.")
+        if any(account.is_described for account in accounts):
+            reasons += [f"Not checked: {one}" for one in result.not_checked if "(describe " in one]
+        steps.append(LIST_FIELDS)
+    return Advice(tuple(reasons), tuple(unknown[1:]), tuple(dict.fromkeys(steps)))

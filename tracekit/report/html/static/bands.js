@@ -29,9 +29,10 @@ export function drawPhases(s, phases) {
       pen.globalAlpha = leads[k] ? 0.36 : 0.1;
       pen.fillStyle = colours.phase(phase[k]);
       pen.fillRect(begin, lane.top + 2, end - begin, lane.height - 4);
-      if (lane.height >= (leads[k] ? 15 : 26) && end - begin >= 34) named.push([`${leads[k] ? "leads " : ""}${phases.word} ${phase[k]}`, Boolean(leads[k]), begin, end, lane]);
+      if (lane.height >= (leads[k] ? 15 : 22) && end - begin >= 34) named.push([`${leads[k] ? "leads " : ""}${phases.word} ${phase[k]}`, Boolean(leads[k]), begin, end, lane]);
     }
   }
+  for (const [, , , , lane] of named) s.labels.headedLanes.add(lane.top);
   pen.globalAlpha = 1;
   return () => {
     pen.font = `10.5px ${colours.sans}`;
@@ -67,6 +68,7 @@ export function drawHoldings(s, holdings) {
       if (lane.height >= 15 && to - from >= 34) named.push([open[k] ? `acquired ${locks[lock[k]]}, end unknown` : `holds ${locks[lock[k]]}`, from, to, lane]);
     }
   }
+  for (const [, , , lane] of named) s.labels.headedLanes.add(lane.top);
   pen.globalAlpha = 1;
   return () => {
     pen.font = `10.5px ${colours.sans}`;
@@ -82,6 +84,10 @@ export function drawHoldings(s, holdings) {
 function corners(s, lane, begin, end, text) {
   const [top, bottom, right] = [lane.top + 3, lane.top + lane.height - 14, end - 4 - s.pen.measureText(text).width];
   const middle = Math.max(begin + 4, (begin + right) / 2);
+  if (s.legend.has("density")) { // the bars leave only the top of the lane free
+    const above = lane.height > 40 ? top : lane.top + 1.5;
+    return [[begin + 4, above], [middle, above]];
+  }
   return [[begin + 4, bottom], [begin + 4, top], [middle, bottom], [middle, top]];
 }
 
@@ -95,6 +101,7 @@ export function drawFaults(s, faults) {
   for (const { fault, lane, begin, end } of seen) {
     const width = Math.max(1, end - begin - 1);
     s.legend.add("fault");
+    if (lane && (width > 20 || fault.start === fault.end)) s.labels.headedLanes.add(lane.top);
     pen.globalAlpha = fault.kind === "crash" || fault.start === fault.end ? 0.24 : 0.16;
     pen.fillRect(begin, lane ? lane.top + 2 : -FAULT_ROW, width, lane ? lane.height - 4 : FAULT_ROW - 1);
     pen.globalAlpha = 0.05;

@@ -1,6 +1,7 @@
 // @ts-check
 // Draws the visible part of a run: messages, operations and events, or their density.
 
+import { drawArrow } from "./arrows.js";
 import { FAULT, INFO, INTERNAL, INVOKE, RECEIVE, SEND } from "./events.js";
 import { shortened, visible } from "./dom.js";
 import { relation } from "./order.js";
@@ -10,11 +11,13 @@ import { storyMessages } from "./story.js";
  * @typedef {import("./events.js").Events} Events
  * @typedef {import("./layout.js").Lane} Lane
  * @typedef {import("./labels.js").Labels} Labels
- * @typedef {{event: number, number: number, label: string, wrong: boolean, cause: boolean, message: [number, number] | null}} Step
+ * @typedef {{event: number, number: number, label: string, wrong: boolean, cause: boolean, message: [number, number] | null,
+ *   arrow?: {from: number, read: boolean, wrong: boolean}}} Step
  * @typedef {{pen: CanvasRenderingContext2D, events: Events, lanes: Lane[], lane: Map<number, Lane>, left: number, right: number,
  *   height: number, from: number, to: number, x: (event: number) => number, at: (value: number) => number,
  *   spans: Map<number, [number, number]>, colors: import("./theme.js").Theme, labels: Labels, story: Step[],
  *   cone: import("./order.js").Cone | null, found: Set<number> | null, broken: string, gaps: import("./gaps.js").Gap[],
+ *   types: import("./arrows.js").MessageTypes, typesInView: Set<import("./arrows.js").MessageType>,
  *   drawn: (lane: Lane) => number[], legend: Set<string>, bars: {event: number, x: number, y: number, width: number}[]}} Scene
  *   drawn: the events of a lane that are drawn one by one. Drawing adds the symbols that it uses to `legend`, and the operations to `bars`.
  */
@@ -38,17 +41,23 @@ export function drawDensity(s, axis, where) {
       most = Math.max(most, counts[k]);
       before = next;
     }
-    const room = lane.height - (lane.height > 40 ? 20 : 6);
-    const bottom = lane.top + lane.height - 3;
+    const bottom = Math.floor(lane.top + lane.height - (lane.height > 24 ? 2 : 1));
+    const room = Math.floor(bottom - lane.top - measureHeadroom(s, lane));
     pen.globalAlpha = 0.6;
     pen.fillStyle = colours.muted;
     for (let k = 0; k < bars; k++) {
       const height = counts[k] && Math.max(1, Math.round((counts[k] / most) * room));
-      if (height) pen.fillRect(Math.round(s.left) + k * step, Math.round(bottom) - height, step, height);
+      if (height) pen.fillRect(Math.round(s.left) + k * step, bottom - height, step, height);
     }
     pen.globalAlpha = 1;
     if (lane.height > 40 && !where) s.labels.take({ x: s.left, y: lane.top + 17, width: s.right - s.left, height: lane.height - 18 });
   }
+}
+
+/** Returns the room above a lane's density bars, where bands have their labels. @param {Scene} s @param {Lane} lane */
+function measureHeadroom(s, lane) {
+  if (lane.height > 40) return 17;
+  return s.labels.headedLanes.has(lane.top) ? 12.5 : 3;
 }
 
 /** The invocations of the operations in view: those that start or end there, and one that spans the view. @param {Scene} s @param {Lane} lane */
@@ -111,48 +120,15 @@ export function placeOperations(s, strong) {
   return { draw, labelled: new Set(placed.filter(({ place }) => place).flatMap(({ begin, end }) => [begin, end])) };
 }
 
-/** Draws the messages to and from the drawn events, and highlights those of the story. @param {Scene} s @param {number} shown @param {boolean} inferred */
-export function drawMessages(s, shown, inferred) {
-  const { pen, colours, events, cone } = s;
-  const { received, sent, arrival, departure, sibling } = events;
-  const messages = new Set();
-  for (const event of s.lanes.flatMap(s.drawn)) {
-    for (let k = arrival[event]; k >= 0 && received[k] === event; k++) messages.add(k);
-    for (let k = departure[event]; k >= 0; k = sibling[k]) messages.add(k);
-  }
-  const draw = (/** @type {number[]} */ ends, /** @type {boolean} */ strong) => {
-    const [from, to] = ends.map((event) => s.lane.get(events.process[event]));
-    if (!from || !to) return;
-    const related = cone && ends.every((event) => relation(events, cone, event) !== "concurrent");
-    const cause = s.story.some((step) => step.cause && ends.includes(step.event));
-    pen.strokeStyle = pen.fillStyle = !strong ? colours.muted : ends[0] > ends[1] ? s.broken : cause ? colours.cause : colours.ink; // a backward message means a cycle
-    s.legend.add(inferred ? "inferred" : "message");
-    pen.lineWidth = strong ? 2.2 : 0.9;
-    pen.globalAlpha = strong ? 1 : cone ? (related ? 0.8 : 0.15) : s.story.length ? 0.25 : shown > 260 ? 0.35 : 0.65;
-    arrow(pen, s.x(ends[0]), from.wire, s.x(ends[1]), to.wire, strong || shown < 260, s.story.some((step) => step.event === ends[1]) ? 12 : 5);
-  };
-  pen.setLineDash(inferred ? [5, 3] : []);
-  for (const k of messages) draw([sent[k], received[k]], false);
-  for (const message of storyMessages(s)) draw(message, true);
-  pen.setLineDash([]);
-  pen.globalAlpha = 1;
-}
-
 /** @param {CanvasRenderingContext2D} pen @param {number} x1 @param {number} y1 @param {number} x2 @param {number} y2 @param {boolean} head @param {number} gap */
 export function arrow(pen, x1, y1, x2, y2, head, gap) {
-  const length = Math.hypot(x2 - x1, y2 - y1) || 1;
-  const [ux, uy] = [(x2 - x1) / length, (y2 - y1) / length];
-  const [x, y] = [x2 - ux * gap, y2 - uy * gap];
-  pen.beginPath();
-  pen.moveTo(x1, y1);
-  pen.lineTo(x, y);
-  pen.stroke();
-  if (!head) return;
-  pen.beginPath();
-  pen.moveTo(x + ux * 2, y + uy * 2);
-  pen.lineTo(x - 6 * ux + 3 * uy, y - 6 * uy - 3 * ux);
-  pen.lineTo(x - 6 * ux - 3 * uy, y - 6 * uy + 3 * ux);
-  pen.fill();
+  drawArrow(pen, [x1, y1, x2, y2], { dashes: [], head: head ? "filled" : "none" }, gap);
+}
+
+/** Returns a test for the events that the legend hides. The story, the selection and matches stay. @param {Scene} s */
+export function makeHiddenTest(s) {
+  const kept = new Set([...storyMessages(s).flat(), ...s.story.map((step) => step.event), s.cone?.event]);
+  return (/** @type {number} */ event) => s.types.isHidden(event) && !kept.has(event) && !s.found?.has(event);
 }
 
 /** Draws touching local events as one box with their count, and returns the other events. @param {Scene} s @param {Lane} lane */
@@ -188,10 +164,13 @@ export function drawEvents(s, shown) {
   const named = !s.story.length && shown <= (s.right - s.left) / 12; // otherwise labels would hide the arrows or the story
   /** @type {[number, Lane][]} */
   const words = [];
+  const isHidden = makeHiddenTest(s);
   for (const lane of s.lanes) {
     for (const event of s.cone || s.found ? s.drawn(lane) : collapseLocalRuns(s, lane)) {
       const x = s.x(event);
-      if (x < s.left - 4 || x > s.right + 4) continue;
+      if (x < s.left - 4 || x > s.right + 4 || isHidden(event)) continue;
+      const type = s.types.typeAt(event);
+      if (type && !s.story.length) s.typesInView.add(type); // a log without message ids has dots, but no arrows
       const kind = events.kind[event];
       const y = kind >= INVOKE && kind <= INFO ? lane.middle : lane.wire;
       const how = s.cone ? relation(events, s.cone, event) : null;

@@ -19,6 +19,8 @@ export class Labels {
     this.taken = [];
     /** Lines that labels should not cross, each as x1, y1, x2, y2. @type {number[][]} */
     this.lines = [];
+    /** The tops of the lanes in which a band has a label. @type {Set<number>} */
+    this.headedLanes = new Set();
   }
 
   /** @param {Box} box */

@@ -15,6 +15,9 @@ const ATTEMPTS = [[0, false], [18, false], [0, true], [36, false], [18, true], [
 /** The send and receive of each message that links two steps or that a step receives. @param {Pick<Scene, "story" | "events">} s @returns {number[][]} */
 export function storyMessages({ story, events: { arrival, sent } }) {
   const all = story.flatMap(({ event, message }) => [...(message ? [message] : []), ...(arrival[event] >= 0 ? [[sent[arrival[event]], event]] : [])]);
+  for (const { event, arrow } of story) {
+    if (arrow) all.push([arrow.from, event]);
+  }
   return [...new Map(all.map((ends) => [ends.join(), ends])).values()];
 }
 

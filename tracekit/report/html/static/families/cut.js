@@ -13,5 +13,5 @@ export function draw({ cut, snapshot, markers }, { setCut, events }) {
   return el("figure", { class: "leading" }, el("figcaption", {}, "Snapshot ", traced(snapshot), el("span", {},
     `The blue line joins the ${plural(Object.keys(cut).length, "recorded state")}. Everything to its left is in the snapshot. `,
     impossible.length > 0 ? el("b", { class: "violated" }, `It shows ${plural(impossible.length, "message")} as received but not yet sent, so the system was never in this state.`)
-      : inTransit)));
+      : events.sent.length + lost > 0 && inTransit)));
 }
