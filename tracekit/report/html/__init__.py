@@ -8,6 +8,8 @@ The findings are plain HTML (``static/page.html``) and can be read without scrip
 - ``static/events.js`` holds the events as arrays, and ``order.js`` computes happens-before over them.
 - ``static/viewport.js`` shows a range of events along an axis (``axis.js``). ``drawing.js`` draws that range, and
   ``minimap.js`` draws the whole run.
+- ``arrows.py`` gives each message a type, which ``static/messages.js`` draws and ``legend.js`` filters.
+- ``snapshots.py`` lists the snapshots with their ledgers.
 - ``charts.py`` builds the charts, and ``static/charts.js`` draws them with Plotly.
 - ``static/families/`` has one file per picture that is specific to a family of checks. Each exports
   ``draw(moment, data)``, which is given `Violation.moment`. A figure with ``data-tab`` takes the place of the lanes.

@@ -27,6 +27,7 @@ from tracekit.report.divergence import Divergence
 from tracekit.report.headline import verdict_line
 from tracekit.report.html import overview
 from tracekit.report.html.allowed import explanations
+from tracekit.report.html.arrows import add_story_arrows, pack_message_types
 from tracekit.report.html.article import Article
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.bands import faults, phases
@@ -36,6 +37,7 @@ from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
+from tracekit.report.html.snapshots import SnapshotList
 from tracekit.report.html.states import pack_state
 from tracekit.report.html.violations import list_more_violations
 from tracekit.report.measurements import measured
@@ -139,16 +141,18 @@ class Report:
 
     @cached_property
     def leading(self) -> list[Article]:
-        """The articles that come before the run: the waterfalls, unless a rule is violated."""
-        return [] if self.result.verdict is Verdict.VIOLATED else list(self.requests.values())
+        """The articles that come before the run: the waterfalls, if the run holds."""
+        return list(self.requests.values()) if self.result.verdict is Verdict.HOLDS else []
 
     @property
     def opens_with_run(self) -> bool:
-        """Whether the page opens with the run itself: nothing is violated, and either all holds or it has leaders."""
-        verdict = self.result.verdict
-        return (
-            verdict is Verdict.HOLDS or not self.result.required or (verdict is Verdict.UNKNOWN and bool(self.leaders))
-        )
+        """Whether the page opens with the run itself, because no required check is violated or unknown."""
+        return not self.having(Verdict.VIOLATED) and not self.having(Verdict.UNKNOWN)
+
+    @cached_property
+    def advice(self) -> overview.Advice | None:
+        """What to do next, if the run is UNKNOWN."""
+        return overview.advise(self.result, self.having(Verdict.UNKNOWN))
 
     @cached_property
     def leaders(self) -> Article | None:
@@ -158,7 +162,13 @@ class Report:
     @cached_property
     def snapshot(self) -> Article | None:
         """A correct snapshot to draw through the lanes of the run."""
-        return None if self.leaders else overview.first_snapshot(self.having(Verdict.HOLDS), self.execution)
+        first = self.snapshots.first_held
+        return first.article if first and not self.leaders else None
+
+    @cached_property
+    def snapshots(self) -> SnapshotList:
+        """The run's snapshots, each with its verdict and its ledger."""
+        return SnapshotList(self.result, self.execution, self.articles, self.prefix)
 
     @cached_property
     def headline(self) -> str:
@@ -231,10 +241,11 @@ class Report:
             None if fits else part_of(execution, max(MIN_EVENTS, size // AMPLE_EVENT_SIZE), self._named_events(), asked)
         )
         columns = Columns(execution, part, len(self.execution.trace))
-        findings = {article.id: _finding(article, columns) for article in self.articles}
+        findings = {article.id: _finding(self.snapshots.with_cut(article), columns) for article in self.articles}
         findings[f"{self.prefix}run"] = self._overview(columns)
         if self.compared:
             findings[f"{self.prefix}diff"] = _difference(*self.compared, columns)
+        findings |= {one.article.id: _finding(one.article, columns) for one in self.snapshots.listed}
         named = [number for number in map(columns.of, asked) if number is not None]
         named += [step["event"] for finding in findings.values() for step in finding["steps"]]
         times = columns.times
@@ -249,6 +260,7 @@ class Report:
             "inferred": execution.happens_before.origin is not Origin.DECLARED,
             "findings": {name: finding for name, finding in findings.items() if finding["steps"] or finding["moment"]},
             "phases": phases(columns),
+            "types": pack_message_types(columns),
             "holdings": holdings(columns),
             "faults": faults(columns),
             "state": pack_state(columns, size // 4),
@@ -273,6 +285,7 @@ class Report:
     def _named_events(self) -> list[str]:
         named = [step.event for a in self.articles for step, _ in a.steps]
         named += [step.event for step, _ in self.snapshot.steps] if self.snapshot else []
+        named += self.snapshots.named_events
         named += [event for a in self.articles if a.story for event in EVENT.findall(a.story.damage)]
         named += [event for check in self.result.checks for event, _ in _undecided_range(check.facts)]
         return named + ([step.event for step in self.compared[0].steps(self.compared[1])] if self.compared else [])
@@ -297,6 +310,7 @@ def _finding(article: Article, columns: Columns) -> dict[str, Any]:
     if story is None and check.verdict is Verdict.UNKNOWN:
         steps = [(Step(event, text), "") for event, text in _undecided_range(check.facts)]
     finding = _drawn(str(check.verdict), check.required, steps, story.moment if story else None, columns)
+    add_story_arrows(finding["steps"], article, columns)
     cause, names = story.cause if story else None, columns.trace.processes
     if cause and cause.server in names:
         finding["server"] = names.index(cause.server)

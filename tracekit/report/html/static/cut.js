@@ -58,6 +58,7 @@ export function drawCut(scene, cut, { inFlight, impossible }) {
   const { pen, colours, events, lanes } = scene;
   const within = (/** @type {number} */ x) => Math.min(scene.right + 4, Math.max(scene.left - 4, x));
   scene.legend.add("cut");
+  if (impossible.length) scene.legend.add("impossible");
   if (inFlight.length) scene.legend.add("inFlight");
   pen.fillStyle = colours.focus;
   pen.globalAlpha = 0.09;
@@ -70,6 +71,7 @@ export function drawCut(scene, cut, { inFlight, impossible }) {
       const [from, to] = [scene.lane.get(events.process[events.sent[k]]), scene.lane.get(events.process[events.received[k]])];
       const [x1, x2] = [scene.x(events.sent[k]), scene.x(events.received[k])];
       if (!from || !to || Math.max(x1, x2) < scene.left || Math.min(x1, x2) > scene.right) continue;
+      if (messages === inFlight && scene.types.isHidden(events.sent[k])) continue;
       arrow(pen, x1, from.wire, x2, to.wire, true, 11);
     }
   }

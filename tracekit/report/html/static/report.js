@@ -8,7 +8,7 @@ import { crossing, cutOf } from "./cut.js";
 import { Dock } from "./dock.js";
 import { button, el, number, plural } from "./dom.js";
 import { search } from "./events.js";
-import { legend } from "./legend.js";
+import { LaneLegend } from "./legend.js";
 import { firstInView, listing } from "./listing.js";
 import { Minimap } from "./minimap.js";
 import { note } from "./note.js";
@@ -88,8 +88,12 @@ export class Report {
       button("SVG", () => this.viewport && saveSvg(name(), this.viewport), { title: "Save the diagram as an image" }),
       button("save events", () => this.viewport && saveEvents(name(), this.run.events, this.viewport.visible), { title: "Save the events in view as a tracekit trace" }), this.note);
     this.tabs = el("div", { class: "tabs" });
-    this.legend = el("div", {});
-    this.stage = el("section", { class: "stage", "aria-label": "The run" }, this.legend, this.tools);
+    this.legend = new LaneLegend(() => {
+      this.viewport?.paint();
+      this.#annotate();
+      this.changed();
+    });
+    this.stage = el("section", { class: "stage", "aria-label": "The run" }, this.legend.root, this.tools);
     this.strip = el("footer", { class: "strip" });
     window.addEventListener("resize", () => this.run && !this.root.hidden && this.repaint());
     this.dock = new Dock(this);
@@ -237,6 +241,7 @@ export class Report {
     this.finding = run.findings[this.article.id] || { steps: [], culprit: -1, moment: null, verdict: "" };
     viewport.setStory(this.finding.steps, this.finding.verdict === "unknown" ? run.theme.unknown : run.theme.violated);
     viewport.served = this.finding.server === undefined ? null : { step: this.finding.steps[this.finding.culprit], server: this.finding.server };
+    run.types.restore(view);
     viewport.axisName = view.get("axis") === "time" ? "time" : "order";
     viewport.laneSpec = this.lanes.value = view.get("lanes") || "";
     this.showsCut = false;
@@ -509,7 +514,7 @@ export class Report {
   #annotate() {
     const { viewport, run } = /** @type {any} */ (this);
     const hidden = viewport.scene?.hidden;
-    this.legend.replaceChildren(legend(viewport.scene?.legend ?? [], this.finding?.verdict === "unknown" ? { wrong: "may break the rule" } : {}));
+    this.legend.update(run, viewport.scene, this.finding?.verdict !== "unknown");
     this.picture.style.visibility = this.given && this.given.cut.join() !== viewport.cut?.join() ? "hidden" : "";
     const toggle = () => {
       viewport.all = !viewport.all;
@@ -564,6 +569,7 @@ export class Report {
     if (this.second >= 0) view.set("and", run.events.name(this.second));
     if (!this.tabs.hidden && this.lanesChosen !== this.#hasCause()) view.set("tab", this.lanesChosen ? "lanes" : "picture");
     if (viewport.axisName === "time") view.set("axis", "time");
+    run.types.save(view);
     if (viewport.laneSpec) view.set("lanes", viewport.laneSpec);
     if (this.#hasMovedCursor) for (const [name, value] of writeCursor(run.events, this.cursor)) view.set(name, value);
     if (run.events.count) view.set("w", viewport.seen().map((/** @type {number} */ event) => run.events.name(event)).join("~"));

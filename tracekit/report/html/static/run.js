@@ -2,6 +2,7 @@
 // What the page knows about one run: its events, its bands, and the events of its findings.
 
 import { readExplanations } from "./allowed.js";
+import { MessageTypes } from "./arrows.js";
 import { Events, FAULT } from "./events.js";
 import { integers, pause } from "./packing.js";
 import { openState } from "./state.js";
@@ -29,6 +30,7 @@ export async function openRun(data) {
   const readState = () => (state ??= events.read().then(() => openState(data.state, events)));
   return { events, readState, state: null, milestones: null, command, shown, clients, partial: data.partial, time: data.time, inferred: data.inferred, show: data.show, faults: data.faults, theme: theme(), findings: data.findings, omitted: data.events.omitted,
     phases: data.phases && (await phasesOf(data.phases, events)), holdings: await Promise.all(data.holdings.map(holdingsOf)), marks,
+    types: await MessageTypes.open(data.types),
     explanations: await readExplanations(data.explanations) };
 }
 

@@ -5,11 +5,12 @@ import { d3 } from "./vendor/d3.js";
 import { orderAxis, timeAxis } from "./axis.js";
 import { FAULT_ROW, drawFaults, drawHoldings, drawPhases } from "./bands.js";
 import { el, shortened, timeText } from "./dom.js";
-import { drawCone, drawDensity, drawEvents, drawMessages, drawTooltip, placeOperations } from "./drawing.js";
+import { drawCone, drawDensity, drawEvents, drawTooltip, makeHiddenTest, placeOperations } from "./drawing.js";
 import { crossing, cutAt, drawCut, passes, reserveCut } from "./cut.js";
 import { drawCursor } from "./cursor.js";
 import { Labels } from "./labels.js";
 import { arrangeLanes, layout } from "./layout.js";
+import { drawMessages } from "./messages.js";
 import { path } from "./order.js";
 import { drawServed, drawSteps, placeSteps, reserveSteps, stepPlaces } from "./story.js";
 import { drawGaps, outsideGaps, gapsIn } from "./gaps.js";
@@ -260,6 +261,7 @@ export class Viewport {
     if (!scene) return -1;
     const step = stepPlaces(scene).findIndex(([a, b]) => Math.hypot(a - x, b - y) < 11);
     if (step >= 0) return this.story[step].event;
+    const isHidden = makeHiddenTest(scene);
     let [best, distance] = [-1, 14];
     for (const lane of scene.lanes) {
       if (y < lane.top || y >= lane.top + lane.height) continue;
@@ -267,7 +269,7 @@ export class Viewport {
       const near = this.axis.place(own, scene.from + ((x - scene.left) / (scene.right - scene.left)) * (scene.to - scene.from));
       for (const event of own.subarray(Math.max(0, near - 30), near + 30)) {
         const away = Math.abs(scene.x(event) - x);
-        if (away < distance) [best, distance] = [event, away];
+        if (away < distance && !isHidden(event)) [best, distance] = [event, away];
       }
     }
     const bar = scene.bars.find((/** @type {any} */ bar) => x >= bar.x && x <= bar.x + bar.width && Math.abs(y - bar.y) < 7);
@@ -332,6 +334,7 @@ export class Viewport {
     return { pen, events, ...placed, height, lane: new Map(placed.lanes.map((lane) => [lane.process, lane])), left: this.left, right: this.right,
       from, to, at, x: (/** @type {number} */ event) => at(axis.x[event]), spans, colours: this.run.theme, story: this.story, cone: this.cone,
       found: this.found, gaps, shown, drawn, legend: new Set(), bars: [], broken: this.broken || this.run.theme.violated,
+      types: this.run.types, typesInView: new Set(),
       labels: new Labels(pen, { x: this.left, y: 0, width: this.right - this.left, height }) };
   }
 
