@@ -70,7 +70,7 @@ class Catalog:
         if len(numbers) == 1:
             return numbers[0]
         for number in numbers:
-            if violation.culprit in map(self.s.event, self.r.parts_of(self.row[number])):
+            if any(self.s.event(at) == violation.culprit for at in self.r.parts_of(self.row[number])):
                 return number
         return None
 
@@ -119,7 +119,7 @@ class Verdicts:
         covered = self._find_covered(check)
         self._is_covered |= covered
         unfinished = covered & ~self._find_finished(check)
-        self._doubts.append((unfinished, "The log does not show exactly one state for each of its parts."))
+        self._doubts.append((unfinished, "It is unfinished, or some of its states are missing or repeated."))
         if check.reasons or check.verdict is Verdict.UNKNOWN:
             reason = next(iter(check.reasons), "nothing was examined")
             self._doubts.append((covered, f"{check.check} confirms no snapshot while this is open: {reason}"))

@@ -381,7 +381,7 @@ class Snapshots(Timeline):
         lost: Int64 = number[evident & whole[sent.receiver[number]]]
         return lost
 
-    def unreceived_before(self, c: Channels, sent: Int64) -> Pairs:
+    def unreceived_before(self, c: Notes, sent: Int64) -> Pairs:
         """The messages of each channel that were sent before `sent`, and whose receipt is not recorded."""
         numbers = np.flatnonzero(self.computation.received == UNRECORDED)
         unreceived = self.computation[numbers]

@@ -69,7 +69,9 @@ def _classify_messages(execution: Execution) -> tuple[list[str], Int64]:
     if APPEND in execution.trace.names:
         is_heartbeat = timeline.named(APPEND) & (share(_count_entries(timeline)) == 0)
         codes[is_heartbeat] = _encode(types, HEARTBEAT)
-        codes[_find_heartbeat_responses(timeline, is_heartbeat)] = _encode(types, HEARTBEAT) + 1
+        responses = _find_heartbeat_responses(timeline, is_heartbeat)
+        is_refusal = share(np.where(timeline.flags("raft.message_reject"), 1, -1)) == 1
+        codes[responses[~is_refusal[responses]]] = _encode(types, HEARTBEAT) + 1
     return types, np.where(is_message, share(codes), 0)[timeline.positions]
 
 
@@ -117,7 +119,7 @@ def _count_entries(timeline: Timeline) -> Int64:
 
 
 def _find_heartbeat_responses(timeline: Timeline, is_heartbeat: Bool) -> Int64:
-    """Finds the acknowledgments whose sender has received only heartbeats from that peer since its last response."""
+    """Finds the responses whose sender has received only heartbeats from that peer since its last response."""
     is_request = timeline.named(APPEND, "raft.install_snapshot") & timeline.kind(Kind.RECEIVE)
     is_response = timeline.named(f"{APPEND}_response", "raft.install_snapshot_response") & timeline.kind(Kind.SEND)
     at = np.flatnonzero((is_request | is_response) & (timeline.peer >= 0))
@@ -130,8 +132,7 @@ def _find_heartbeat_responses(timeline: Timeline, is_heartbeat: Bool) -> Int64:
     is_first[1:] |= is_response[at[:-1]]
     exchange = np.cumsum(is_first)
     has_payload = np.bincount(exchange, is_request[at] & ~is_heartbeat[at]) > 0
-    is_acknowledgment = is_response[at] & ~timeline.flags("raft.message_reject")[at]
-    responses: Int64 = at[is_acknowledgment & ~is_first & ~has_payload[exchange]]
+    responses: Int64 = at[is_response[at] & ~is_first & ~has_payload[exchange]]
     return responses
 
 

@@ -121,6 +121,8 @@ def _build_snapshots(ledgers: Ledgers, verdicts: Verdicts, wanted: Sequence[int]
         verdict = verdicts[number]
         ledger = ledgers.build(number, verdict is Verdict.VIOLATED)
         picture = snapshot_picture(ledgers, number)
+        if picture.moment:
+            picture = replace(picture, moment={**picture.moment, "doubtful": verdict is not Verdict.VIOLATED})
         article = Article(f"{prefix}snapshot/{number + 1}", CheckResult(applicable=False), None, picture)
         name = shorten(str(ledgers.catalog.names[number]), 40)
         built[number] = Snapshot(name, verdict, verdicts.explain(number), ledger, article)

@@ -71,6 +71,16 @@ export class MessageTypes {
     return type !== null && this.hidden.has(type);
   }
 
+  /**
+   * Extends some sends by all messages of a snapshot algorithm, so that a cut still ignores those after it is dragged.
+   * @param {number[]} sends @returns {Pick<Set<number>, "has">}
+   */
+  withMarkers(sends) {
+    const named = new Set(sends);
+    const isMarker = [false, ...this.all.map(({ name }) => name === "marker" || name.startsWith("snapshot."))];
+    return { has: (event) => isMarker[this.codes[event] >> 1] || named.has(event) };
+  }
+
   /** @param {MessageType} type */
   toggle(type) {
     if (!this.hidden.delete(type)) this.hidden.add(type);

@@ -83,12 +83,13 @@ export function drawHoldings(s, holdings) {
 /** Candidate positions for a band's label. @param {Scene} s @param {Lane} lane @param {number} begin @param {number} end @param {string} text @returns {[number, number][]} */
 function corners(s, lane, begin, end, text) {
   const [top, bottom, right] = [lane.top + 3, lane.top + lane.height - 14, end - 4 - s.pen.measureText(text).width];
+  const below = lane.height < 34 ? bottom + 2.5 : bottom; // clear of the dots in a low lane
   const middle = Math.max(begin + 4, (begin + right) / 2);
   if (s.legend.has("density")) { // the bars leave only the top of the lane free
     const above = lane.height > 40 ? top : lane.top + 1.5;
     return [[begin + 4, above], [middle, above]];
   }
-  return [[begin + 4, bottom], [begin + 4, top], [middle, bottom], [middle, top]];
+  return [[begin + 4, below], [begin + 4, top], [middle, below], [middle, top]];
 }
 
 /** @param {Scene} s @param {Fault[]} faults @returns {() => void} draws the labels */
