@@ -21,7 +21,7 @@ export function cutOf({ processes, part, start }, counts) {
 
 /**
  * The messages that cross a cut, as indexes into `received`: those in flight, and impossible ones (received but not yet sent).
- * @param {Events} events @param {Cut} cut @param {Set<number>} ignored sends that are not part of the state, such as markers
+ * @param {Events} events @param {Cut} cut @param {Pick<Set<number>, "has">} ignored sends that are not part of the state, such as markers
  */
 export function crossing({ sent, received, process, index, marks }, cut, ignored) {
   const inside = (/** @type {number} */ event) => index[event] < cut[process[event]];

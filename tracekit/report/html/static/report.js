@@ -44,7 +44,7 @@ export class Report {
   /** The last query to the server, and whether the server failed to respond. */
   asked = "";
   offline = false;
-  /** The cut that the finding's picture refers to, if any. @type {{cut: Int32Array, ignored: Set<number>} | null} */
+  /** The cut that the finding's picture refers to, if any. @type {{cut: Int32Array, ignored: Pick<Set<number>, "has">} | null} */
   given = null;
   /** Only `#setCursor` changes it. */
   cursor = cursorOn(new Int32Array());
@@ -318,7 +318,7 @@ export class Report {
         if (event >= 0) this.visit(event, fault ? fault.end ?? run.events.count - 1 : event);
       },
       setCut: (/** @type {Record<string, number>} */ cut, /** @type {string[]} */ ignored) => {
-        this.given = { cut: cutOf(run.events, cut), ignored: new Set(ignored.map((name) => run.events.find(name))) };
+        this.given = { cut: cutOf(run.events, cut), ignored: run.types.withMarkers(ignored.map((name) => run.events.find(name))) };
         if (isDrawn) this.#leaveStory(cursorOn(this.given.cut)); // the user chose it in the picture
         return crossing(run.events, this.given.cut, this.given.ignored);
       } };

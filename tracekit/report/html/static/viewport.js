@@ -206,7 +206,7 @@ export class Viewport {
     else this.draw();
   }
 
-  /** Sets the cut that is drawn, if any. @param {import("./cut.js").Cut | null} cut @param {Set<number>} ignored */
+  /** Sets the cut that is drawn, if any. @param {import("./cut.js").Cut | null} cut @param {Pick<Set<number>, "has">} ignored */
   setCut(cut, ignored = new Set()) {
     if (cut !== this.cut) this.crossing = cut && crossing(this.run.events, cut, ignored);
     this.cut = cut;
