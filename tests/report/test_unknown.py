@@ -8,7 +8,9 @@ from pathlib import Path
 import pytest
 
 from tests.report.browser import Tab
+from tests.report.runs import end_times_only, quiet
 from tracekit.cli.main import main
+from tracekit.report.html import write_report
 
 CASES = Path(__file__).parents[1] / "cases"
 
@@ -50,3 +52,9 @@ def test_a_run_that_no_check_applies_to_says_what_to_do(tab: Tab, tmp_path: Path
     shown = read_first_screen(tab, tmp_path / "page.html")
     assert "No required check found anything to examine." in shown
     assert "tracekit explain mapping" in shown
+
+
+def test_a_page_of_several_runs_opens_on_the_unknown_one(tab: Tab, tmp_path: Path) -> None:
+    unknown = end_times_only()
+    write_report([quiet(), (unknown, unknown.require_execution())], tmp_path / "page.html")
+    assert "Why it is unknown" in read_first_screen(tab, tmp_path / "page.html")

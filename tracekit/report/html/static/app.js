@@ -17,7 +17,7 @@ export function start(pictures) {
     history.replaceState(null, "", location.href.split("#")[0] + address());
     known = location.hash;
   }, data.window));
-  let current = reports[0];
+  let current = chooseFirst(reports);
 
   const address = () => {
     const view = current.view().toString().replace(/%3A|%7E/g, decodeURIComponent); // keep event names readable
@@ -70,6 +70,13 @@ export function start(pictures) {
   window.addEventListener("hashchange", follow);
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => reports.forEach((report) => report.repaint()));
   follow();
+}
+
+/** Chooses the run that decides the outcome. A comparison opens on its first run. @param {Report[]} reports */
+function chooseFirst(reports) {
+  if (reports[0].article.dataset.check === "diff") return reports[0];
+  const find = (/** @type {string} */ verdict) => reports.find(({ root }) => root.querySelector(`h1.${verdict}`));
+  return find("violated") ?? find("unknown") ?? reports[0];
 }
 
 /** In a notebook the page has no URL of its own, so its links would navigate the notebook. @param {MouseEvent} click */
