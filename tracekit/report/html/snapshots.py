@@ -104,6 +104,15 @@ class SnapshotList:
         """The events whose surroundings the page should hold."""
         return [step.event for snapshot in self.listed[:MAX_EMBEDDED] for step, _ in snapshot.article.steps]
 
+    def find_cut_rows(self, execution: Execution) -> list[int]:
+        """Finds the events on both sides of each cut. Without them, the page would show the state at an earlier one."""
+        program = execution.program_order
+        starts = dict(zip(execution.trace.processes, program.starts.tolist(), strict=False))
+        pictures = [snapshot.article.story for snapshot in self.listed]
+        cuts = [picture.moment["cut"] for picture in pictures if picture and picture.moment]
+        ends = [starts[process] + included for cut in cuts for process, included in cut.items()]
+        return [int(row) for end in ends for row in program.rows[max(0, end - 1) : end + 1]]
+
     def with_cut(self, article: Article) -> Article:
         """Gives a finding the cut of its snapshot, so that it is drawn the same way in both places."""
         snapshot = self.by_article.get(article.id)
