@@ -169,6 +169,14 @@ def test_of_thousands_of_snapshots_the_violated_ones_are_listed() -> None:
     assert "Violated: 150. Holds: 2,850." in render_report(result, result.require_execution())
 
 
+def test_a_page_with_part_of_the_run_has_the_events_at_every_cut() -> None:
+    chatter = [{"process": "a", "kind": "internal"}] * 100
+    result = analyze_rows([row for id in range(40) for row in chatter + log_results(id, 10)])
+    data = Report(result, result.require_execution()).data(size=1_000)
+    assert data["events"]["count"] < result.trace.events
+    assert [len(data["findings"][f"snapshot/{number}"]["steps"]) for number in range(1, 41)] == [2] * 40
+
+
 def test_the_name_of_a_snapshot_stays_text() -> None:
     result = analyze_rows(log_results(HOSTILE[0], 5))
     page = render_report(result, result.require_execution())

@@ -237,9 +237,10 @@ class Report:
         """
         execution = self.drawn
         fits = len(execution.trace) <= max(MIN_EVENTS, size // MIN_EVENT_SIZE)
-        part = (
-            None if fits else part_of(execution, max(MIN_EVENTS, size // AMPLE_EVENT_SIZE), self._named_events(), asked)
-        )
+        part = None
+        if not fits:
+            most = max(MIN_EVENTS, size // AMPLE_EVENT_SIZE)
+            part = part_of(execution, most, self._named_events(), asked, kept=self.snapshots.find_cut_rows(execution))
         columns = Columns(execution, part, len(self.execution.trace))
         findings = {article.id: _finding(self.snapshots.with_cut(article), columns) for article in self.articles}
         findings[f"{self.prefix}run"] = self._overview(columns)

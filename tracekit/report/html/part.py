@@ -40,11 +40,14 @@ class Part:
     stretches: Rows
 
 
-def part_of(execution: Execution, most: int, named: Iterable[str], asked: Iterable[str] = ()) -> Part:
+def part_of(
+    execution: Execution, most: int, named: Iterable[str], asked: Iterable[str] = (), *, kept: Iterable[int] = ()
+) -> Part:
     """Chooses about `most` events. O(n).
 
     named: the events of the findings.
     asked: the events that the user is viewing. They replace the stretches around elections and faults.
+    kept: the rows of further landmarks.
     """
     numbering, n = execution.derive(Numbering), len(execution.trace)
     findings, wanted = numbering.positions(named), numbering.positions(asked)
@@ -63,6 +66,7 @@ def part_of(execution: Execution, most: int, named: Iterable[str], asked: Iterab
     entering = _last_events_before(execution, stretches[:, 0])
     for rows in (entering, *_other_ends(execution, by_row), *_landmarks(execution, most // 5)):
         included[numbering.position[rows]] = True
+    included[numbering.position[list(kept)]] = True
     return Part(numbering.rows[included], numbering.rows[stretches])
 
 
