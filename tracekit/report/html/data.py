@@ -15,8 +15,9 @@ from typing import Any
 import numpy as np
 
 from tracekit.analysis.blame import causes_first
-from tracekit.analysis.causes import with_server_events
-from tracekit.analysis.result import RunResult
+from tracekit.analysis.causes import FAMILIES, with_server_events
+from tracekit.analysis.causes.around import Nearby, find_surroundings
+from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.base import shell
 from tracekit.base.statements import code_of, facts_of
 from tracekit.execution import Execution
@@ -35,11 +36,13 @@ from tracekit.report.html.charts import charts
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
+from tracekit.report.html.lines import OriginalLines
+from tracekit.report.html.lines_privacy import withhold_examples
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
 from tracekit.report.html.snapshots import SnapshotList
 from tracekit.report.html.states import pack_state
-from tracekit.report.html.violations import list_more_violations
+from tracekit.report.html.violations import list_violations
 from tracekit.report.measurements import measured
 from tracekit.results import CheckResult, Step, Verdict
 from tracekit.trace.guesses import guesses_among
@@ -68,6 +71,7 @@ class Report:
     Attributes
     ----------
     arguments: what makes a command read this run again.
+    which_lines: which original lines the page may have (`lines_privacy.CHOICES`).
     """
 
     def __init__(
@@ -77,16 +81,22 @@ class Report:
         path = result.trace.path or "TRACE"
         is_joined = ", " in path and not os.path.lexists(path)  # Then it only lists the names of the logs.
         self.arguments: Sequence[str] = shell.inputs(["TRACE" if is_joined else path])
+        self.which_lines = "used"
 
     @cached_property
     def checks(self) -> list[CheckResult]:
         """The results of the checks, with as many violations as the page lists."""
-        return [list_more_violations(check, self.execution) for check in self.result.checks]
+        return list_violations(self.result.checks, self.execution)
 
     @cached_property
     def drawn(self) -> Execution:
         """The run together with the servers' log lines that causes rest on. No check has seen those."""
         return with_server_events(self.execution, self.checks)
+
+    @cached_property
+    def lines(self) -> OriginalLines:
+        """The lines of the run's text files."""
+        return OriginalLines(self.drawn, self.which_lines)
 
     @cached_property
     def articles(self) -> list[Article]:
@@ -102,6 +112,12 @@ class Report:
             ]
             articles += listed or [Article(f"{self.prefix}{check.check}", check, about)]
         return articles
+
+    @cached_property
+    def surroundings(self) -> dict[str, list[Nearby]]:
+        """By article, the elections and faults around a client's wrong result."""
+        stories = {a.id: a.story for a in self.articles if a.story and a.check.check.startswith(FAMILIES)}
+        return find_surroundings(stories, self.execution, self.drawn) if stories else {}
 
     def having(self, verdict: str, required: bool = True) -> list[Article]:
         """The first article of each check that has this verdict."""
@@ -176,9 +192,14 @@ class Report:
         return verdict_line(self.result)
 
     @property
+    def summary(self) -> TraceSummary:
+        """The summary of the input, without the lines that the page may not have."""
+        return withhold_examples(self.result.trace, self.which_lines)
+
+    @property
     def read(self) -> list[str]:
         """What became of the input, worded as in the terminal."""
-        return [*describe_accounts(self.result.trace.accounts, verbose=True), *self.result.notes]
+        return [*describe_accounts(self.summary.accounts, verbose=True), *self.result.notes]
 
     @property
     def guesses(self) -> list[dict[str, str]]:
@@ -243,6 +264,9 @@ class Report:
             part = part_of(execution, most, self._named_events(), asked, kept=self.snapshots.find_cut_rows(execution))
         columns = Columns(execution, part, len(self.execution.trace))
         findings = {article.id: _finding(self.snapshots.with_cut(article), columns) for article in self.articles}
+        for name, nearby in self.surroundings.items():
+            marks = [{"event": columns.of(one.event), "label": plain(one.label)} for one in nearby]
+            findings[name]["around"] = [mark for mark in marks if mark["event"] is not None]
         findings[f"{self.prefix}run"] = self._overview(columns)
         if self.compared:
             findings[f"{self.prefix}diff"] = _difference(*self.compared, columns)
@@ -270,7 +294,9 @@ class Report:
             "show": shell.command("show", *self.arguments),
             "quoted": _quoted_events(execution.trace.processes),
         }
-        return data | {"events": columns.pack(named, size - len(str(data)))}
+        data["events"] = columns.pack(named, size - len(str(data)) - self.lines.reserve(size))
+        data["lines"] = self.lines.pack(columns, named, asked, min(size // 3, size - len(str(data))))
+        return data
 
     def _overview(self, columns: Columns) -> dict[str, Any]:
         """The picture of the whole run, in the form of a finding: its leaders, or a snapshot."""
@@ -288,6 +314,7 @@ class Report:
         named += [step.event for step, _ in self.snapshot.steps] if self.snapshot else []
         named += self.snapshots.named_events
         named += [event for a in self.articles if a.story for event in EVENT.findall(a.story.damage)]
+        named += [one.event for nearby in self.surroundings.values() for one in nearby]
         named += [event for check in self.result.checks for event, _ in _undecided_range(check.facts)]
         return named + ([step.event for step in self.compared[0].steps(self.compared[1])] if self.compared else [])
 

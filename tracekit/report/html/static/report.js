@@ -9,6 +9,7 @@ import { Dock } from "./dock.js";
 import { button, el, number, plural } from "./dom.js";
 import { search } from "./events.js";
 import { LaneLegend } from "./legend.js";
+import { LinesPane } from "./lines.js";
 import { firstInView, listing } from "./listing.js";
 import { Minimap } from "./minimap.js";
 import { note } from "./note.js";
@@ -19,6 +20,7 @@ import { openRun } from "./run.js";
 import { saveEvents, savePng, saveSvg } from "./save.js";
 import { find } from "./search.js";
 import { Viewport } from "./viewport.js";
+import { showViolations } from "./violations.js";
 import { theme } from "./theme.js";
 
 export class Report {
@@ -52,7 +54,7 @@ export class Report {
   isRoaming = false;
   /** Whether a cursor at an event is drawn as a cut. */
   showsCut = false;
-  /** The pane of original lines, if the run has any. @type {any} */
+  /** The pane of original lines, if the run has any. @type {LinesPane | null} */
   lines = null;
   /** The events that the log lists. */
   listed = "";
@@ -97,6 +99,7 @@ export class Report {
     this.strip = el("footer", { class: "strip" });
     window.addEventListener("resize", () => this.run && !this.root.hidden && this.repaint());
     this.dock = new Dock(this);
+    if (data.lines) this.lines = this.#createLines();
     if (this.lines) this.dock.add("Lines", this.lines.root);
     this.dock.fit(data);
     root.append(this.strip, this.dock.root);
@@ -130,6 +133,7 @@ export class Report {
   async open(id, view = new URLSearchParams()) {
     this.article = this.articles.find((article) => article.id === id) || this.articles[0];
     for (const article of this.articles) article.hidden = article !== this.article;
+    showViolations(this.article, this.articles);
     for (const link of this.root.querySelectorAll("nav a")) {
       const here = link.getAttribute("href") === `#${this.article.id}` || link.getAttribute("data-check") === this.article.dataset.check;
       if (here) link.setAttribute("aria-current", "true");
@@ -150,10 +154,34 @@ export class Report {
     await this.#charts();
   }
 
+  #createLines() {
+    const visit = (/** @type {string} */ name) => {
+      location.hash = `#${this.article.id}?e=${encodeURIComponent(name)}`;
+    };
+    return new LinesPane({
+      pick: (event) => {
+        this.showLanes(true);
+        if (this.cone?.event !== event) this.#pick(this.run.events.name(event));
+      },
+      moveTo: (event) => this.moveTo(event),
+      point: (event) => this.point(event),
+      visit: this.served ? visit : undefined,
+    });
+  }
+
   /** Gives the pane the lines that belong to the current events, once. */
   async #loadLines() {
     this.run.loadingLines ??= this.lines?.load(this.data.lines, this.run);
     await this.run.loadingLines;
+  }
+
+  /** After new lines have arrived, shows the cursor in them and their matches in the lanes. */
+  #markLines() {
+    const { lines, viewport } = this;
+    lines?.follow(this.cursor);
+    if (!lines || viewport?.found?.size !== 0) return;
+    viewport.found = new Set(lines.matchingEvents);
+    viewport.draw();
   }
 
   /**
@@ -171,7 +199,7 @@ export class Report {
     this.asked = query;
     this.data = data;
     Object.assign(this.run, run, { state, reach: null, loadingLines: null });
-    this.#loadLines().then(() => this.lines?.follow(this.cursor));
+    this.#loadLines().then(() => this.#markLines());
     this.viewport.axes.clear();
     this.viewport.found = this.query.trim() ? new Set(find(run.events, this.query).found) : null;
     return true;
@@ -244,6 +272,7 @@ export class Report {
     const { run, viewport } = /** @type {any} */ (this);
     this.finding = run.findings[this.article.id] || { steps: [], culprit: -1, moment: null, verdict: "" };
     viewport.setStory(this.finding.steps, this.finding.verdict === "unknown" ? run.theme.unknown : run.theme.violated);
+    viewport.nearby = this.finding.around ?? [];
     viewport.served = this.finding.server === undefined ? null : { step: this.finding.steps[this.finding.culprit], server: this.finding.server };
     run.types.restore(view);
     viewport.axisName = view.get("axis") === "time" ? "time" : "order";
@@ -277,7 +306,8 @@ export class Report {
 
   /** Only the lanes show what servers did, so they come first if the story has a cause. */
   #hasCause() {
-    return this.finding.steps.some((/** @type {any} */ step) => step.cause);
+    const hasMarks = (this.finding.around ?? []).some((/** @type {any} */ mark) => mark.label);
+    return hasMarks || this.finding.steps.some((/** @type {any} */ step) => step.cause);
   }
 
   /** Chooses between the lanes and a picture of the same events. @param {boolean} chosen */
@@ -542,7 +572,8 @@ export class Report {
     if (!run) return "";
     const inEvents = find(run.events, query);
     const inLines = await this.lines?.search(query) ?? { lines: 0, events: [] };
-    const found = [...new Set(inEvents.found.concat(inLines.events))].sort((a, b) => a - b);
+    // `n1` means the events of n1, and not all whose lines mention it.
+    const found = inEvents.found.length ? inEvents.found : inLines.events;
     const problem = inLines.lines ? "" : inEvents.problem;
     if (inLines.lines && query.trim()) this.dock.showPane("Lines");
     if (found.length) this.showLanes(true);

@@ -12,6 +12,7 @@ import { Labels } from "./labels.js";
 import { arrangeLanes, layout } from "./layout.js";
 import { drawMessages } from "./messages.js";
 import { path } from "./order.js";
+import { drawAround } from "./around.js";
 import { drawServed, drawSteps, placeSteps, reserveSteps, stepPlaces } from "./story.js";
 import { drawGaps, outsideGaps, gapsIn } from "./gaps.js";
 
@@ -36,6 +37,8 @@ export class Viewport {
   broken = "";
   /** The operation that breaks the rule, and the process that responded. @type {{step: Step | undefined, server: number} | null} */
   served = null;
+  /** The elections and faults around the finding. @type {{event: number, label: string}[]} */
+  nearby = [];
   /** The last scene that was drawn. @type {any} */
   scene = null;
   /** The past and future of the selected event. @type {import("./order.js").Cone | null} */
@@ -383,6 +386,7 @@ export class Viewport {
     drawEvents(s, shown);
     drawCone(s, this.path);
     if (this.cut) drawCut(s, this.cut, this.crossing);
+    drawAround(s, this.nearby);
     writeSteps();
     drawSteps(s, this.current);
     this.#ring(s, this.pointedAt, 7);
