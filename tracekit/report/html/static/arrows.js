@@ -12,7 +12,7 @@ import { offsets } from "./packing.js";
 /** @type {Style} */
 const PLAIN = { color: "muted", dashes: [], width: 1, head: "filled" };
 // Red and green are left for violations and for messages in flight. No two named types have the same dashes.
-const COLORS = ["indigo", "amber", "sky", "olive", "ink"];
+const COLORS = ["indigo", "amber", "sky", "olive", "muted"];
 const DASHES = [
   [], [7, 3], [8, 2, 2, 2], [3, 2], [14, 3], [7, 2, 1, 2, 1, 2], [4, 6], [3, 2, 3, 7], [13, 2, 4, 2], [9, 7],
 ];
