@@ -263,7 +263,7 @@ export class Report {
     const { viewport, article, picture } = /** @type {any} */ (this);
     const others = [picture, this.tabs, ...article.querySelectorAll(".head, .forks, .overview")].reduce((sum, part) => sum + part.offsetHeight, 0);
     const room = matchMedia("(min-width: 900px)").matches ? article.clientHeight - others - 110 : 0.55 * innerHeight;
-    const least = Math.min(this.finding.steps.length ? 360 : 320, 150 + 32 * this.run.shown.length);
+    const least = Math.min(this.finding.steps.length ? 340 : 320, 150 + 32 * this.run.shown.length);
     viewport.root.style.height = `${Math.min(Math.max(least, room), viewport.maxHeight)}px`;
   }
 
