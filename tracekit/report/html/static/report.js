@@ -8,7 +8,7 @@ import { crossing, cutOf } from "./cut.js";
 import { Dock } from "./dock.js";
 import { button, el, number, plural } from "./dom.js";
 import { search } from "./events.js";
-import { legend } from "./legend.js";
+import { LaneLegend } from "./legend.js";
 import { LinesPane } from "./lines.js";
 import { firstInView, listing } from "./listing.js";
 import { Minimap } from "./minimap.js";
@@ -46,7 +46,7 @@ export class Report {
   /** The last query to the server, and whether the server failed to respond. */
   asked = "";
   offline = false;
-  /** The cut that the finding's picture refers to, if any. @type {{cut: Int32Array, ignored: Set<number>} | null} */
+  /** The cut that the finding's picture refers to, if any. @type {{cut: Int32Array, ignored: Pick<Set<number>, "has">} | null} */
   given = null;
   /** Only `#setCursor` changes it. */
   cursor = cursorOn(new Int32Array());
@@ -90,8 +90,12 @@ export class Report {
       button("SVG", () => this.viewport && saveSvg(name(), this.viewport), { title: "Save the diagram as an image" }),
       button("save events", () => this.viewport && saveEvents(name(), this.run.events, this.viewport.visible), { title: "Save the events in view as a tracekit trace" }), this.note);
     this.tabs = el("div", { class: "tabs" });
-    this.legend = el("div", {});
-    this.stage = el("section", { class: "stage", "aria-label": "The run" }, this.legend, this.tools);
+    this.legend = new LaneLegend(() => {
+      this.viewport?.paint();
+      this.#annotate();
+      this.changed();
+    });
+    this.stage = el("section", { class: "stage", "aria-label": "The run" }, this.legend.root, this.tools);
     this.strip = el("footer", { class: "strip" });
     window.addEventListener("resize", () => this.run && !this.root.hidden && this.repaint());
     this.dock = new Dock(this);
@@ -259,7 +263,7 @@ export class Report {
     const { viewport, article, picture } = /** @type {any} */ (this);
     const others = [picture, this.tabs, ...article.querySelectorAll(".head, .forks, .overview")].reduce((sum, part) => sum + part.offsetHeight, 0);
     const room = matchMedia("(min-width: 900px)").matches ? article.clientHeight - others - 110 : 0.55 * innerHeight;
-    const least = Math.min(this.finding.steps.length ? 360 : 320, 150 + 32 * this.run.shown.length);
+    const least = Math.min(this.finding.steps.length ? 340 : 320, 150 + 32 * this.run.shown.length);
     viewport.root.style.height = `${Math.min(Math.max(least, room), viewport.maxHeight)}px`;
   }
 
@@ -270,6 +274,7 @@ export class Report {
     viewport.setStory(this.finding.steps, this.finding.verdict === "unknown" ? run.theme.unknown : run.theme.violated);
     viewport.nearby = this.finding.around ?? [];
     viewport.served = this.finding.server === undefined ? null : { step: this.finding.steps[this.finding.culprit], server: this.finding.server };
+    run.types.restore(view);
     viewport.axisName = view.get("axis") === "time" ? "time" : "order";
     viewport.laneSpec = this.lanes.value = view.get("lanes") || "";
     this.showsCut = false;
@@ -346,7 +351,7 @@ export class Report {
         if (event >= 0) this.visit(event, fault ? fault.end ?? run.events.count - 1 : event);
       },
       setCut: (/** @type {Record<string, number>} */ cut, /** @type {string[]} */ ignored) => {
-        this.given = { cut: cutOf(run.events, cut), ignored: new Set(ignored.map((name) => run.events.find(name))) };
+        this.given = { cut: cutOf(run.events, cut), ignored: run.types.withMarkers(ignored.map((name) => run.events.find(name))) };
         if (isDrawn) this.#leaveStory(cursorOn(this.given.cut)); // the user chose it in the picture
         return crossing(run.events, this.given.cut, this.given.ignored);
       } };
@@ -542,7 +547,7 @@ export class Report {
   #annotate() {
     const { viewport, run } = /** @type {any} */ (this);
     const hidden = viewport.scene?.hidden;
-    this.legend.replaceChildren(legend(viewport.scene?.legend ?? [], this.finding?.verdict === "unknown" ? { wrong: "may break the rule" } : {}));
+    this.legend.update(run, viewport.scene, this.finding?.verdict !== "unknown");
     this.picture.style.visibility = this.given && this.given.cut.join() !== viewport.cut?.join() ? "hidden" : "";
     const toggle = () => {
       viewport.all = !viewport.all;
@@ -598,6 +603,7 @@ export class Report {
     if (this.second >= 0) view.set("and", run.events.name(this.second));
     if (!this.tabs.hidden && this.lanesChosen !== this.#hasCause()) view.set("tab", this.lanesChosen ? "lanes" : "picture");
     if (viewport.axisName === "time") view.set("axis", "time");
+    run.types.save(view);
     if (viewport.laneSpec) view.set("lanes", viewport.laneSpec);
     if (this.#hasMovedCursor) for (const [name, value] of writeCursor(run.events, this.cursor)) view.set(name, value);
     if (run.events.count) view.set("w", viewport.seen().map((/** @type {number} */ event) => run.events.name(event)).join("~"));
