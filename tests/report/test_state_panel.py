@@ -6,6 +6,7 @@ from random import Random
 import pytest
 
 import tracekit
+from tests.analysis.causes.split_store import CALLS, SplitStore
 from tests.report.panel import known, navigate, read_marked, read_panel, read_terminal
 from tests.report.replay import random_consistent_cut, read_events, state_at
 from tests.samples import result_of
@@ -188,3 +189,25 @@ def test_the_panel_is_visible_without_scrolling_and_finds_any_key(tab, tmp_path,
     assert first not in read_panel(tab)
     tab.page.get_by_label("Filter the state").fill("1")
     assert read_panel(tab)[first] == "read k3 (c1 #1)"
+
+
+@pytest.mark.slow
+def test_a_link_to_a_fault_moves_the_cursor(tab, tmp_path):
+    open_report(tab, tmp_path, result_of("raft-stale-reads"))
+    tab.page.locator(".around a:visible", has_text="the partition ended").click()
+    tab.says(".position", "After nemesis:2")
+
+
+@pytest.mark.slow
+def test_a_search_for_a_stale_key_keeps_the_replicas_at_the_read(tab, tmp_path):
+    store = SplitStore(tmp_path)
+    result = tracekit.analyze(store.files, lines=CALLS)
+    read = result.violations[0].events[-1].logged
+    key = re.search(r"key=(\S+)", read)[1]
+    open_report(tab, tmp_path, result)
+    tab.page.keyboard.type(f"/{key}\n")
+    tab.says(".top output", f"{sum(key in line for lines in store.lines.values() for line in lines)} lines")
+    panel = read_panel(tab)
+    for server, held in store.held.items():
+        earlier = sum(line < read for line in store.lines[server])  # Lines begin with their time.
+        assert panel["Replicas", server, f"{key}: value"] == str(held[earlier - 1][key])

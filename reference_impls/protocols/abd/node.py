@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from itertools import takewhile
 from random import Random
 from typing import Any
 
@@ -101,9 +102,13 @@ class AbdNode:
         if message.new.tag > self.stored.get(message.key, INITIAL).tag:
             self.stored[message.key] = message.new
             self._effects.append(Persist({"stored": dict(self.stored)}))
-            # As the first effect, the note is part of the event that caused this step.
-            self._effects.insert(0, Note({"replica.key": message.key, "replica.value": message.new.value}))
+            self._note_value(message.key)
         self._send(sender, Acknowledge(message.operation, message.new.tag))
+
+    def _note_value(self, key: str) -> None:
+        """Adds the stored value to the event that caused this step. For that, the note must precede all sends."""
+        persisted = list(takewhile(lambda effect: isinstance(effect, Persist), self._effects))
+        self._effects.insert(len(persisted), Note({"replica.key": key, "replica.value": self.stored[key].value}))
 
     # The coordinator: every operation is two rounds, each of which waits for a majority
 

@@ -1,6 +1,7 @@
 """What the drawn run says that each replica held, and which elections and faults it has."""
 
 import json
+from dataclasses import replace
 
 import pytest
 
@@ -10,6 +11,7 @@ from tests.analysis.causes.split_store import CALLS, SERVERS, WORDINGS, SplitSto
 from tracekit.analysis.causes import server_logs, with_server_events
 from tracekit.analysis.causes.around import find_surroundings
 from tracekit.analysis.causes.wordings import LEADERSHIP, NETWORK, OUTAGE, read_topic
+from tracekit.execution import Execution
 
 
 def known_values(drawn, server, line=10**9):
@@ -62,7 +64,8 @@ def test_any_style_of_log(tmp_path, style):
 def searched(tmp_path_factory):
     """A run in which user:1 is 100 and then 102, and a function that draws it with another log of n3."""
     store = SplitStore(tmp_path_factory.mktemp("logs"))
-    execution = tracekit.analyze(store.files, lines=CALLS).execution
+    trace = tracekit.analyze(store.files, lines=CALLS).execution.trace
+    execution = Execution(replace(trace, fingerprints=()))  # Otherwise a rewritten log is not read.
 
     def draw(*messages, who="n3", hour=10):
         first = [f"[{who}] applied key=user:1 value=100", f"[{who}] applied key=user:2 value=101"]

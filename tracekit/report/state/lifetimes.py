@@ -75,11 +75,13 @@ def find_messages(execution: Execution) -> Lifetimes | None:
     begin = begin[order]
 
     is_marker = trace.named("snapshot.marker")[begin]
+    is_count = trace.named("snapshot.count")[begin]
     has_amount = having(trace, "snapshot.value")[begin]
     senders = Column(trace.process, None, pa.array(trace.processes))
     label = (
         _say("marker", is_marker),
-        _say("a message", ~is_marker & ~has_amount),
+        _say("count", is_count),
+        _say("a message", ~is_marker & ~is_count & ~has_amount),
         *_read_label(("{snapshot.value}", "#{snapshot.id}"), trace, begin),
         Phrase("from ", Values(senders, begin), ""),
         _say("(never received)", end[order] == NEVER),

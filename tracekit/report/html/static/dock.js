@@ -28,7 +28,7 @@ export class Dock {
     this.slider = /** @type {HTMLInputElement} */ (el("input", {
       type: "range",
       "aria-label": "Cursor",
-      oninput: () => report.moveTo(this.slider.valueAsNumber),
+      oninput: () => report.navigation.moveTo(this.slider.valueAsNumber),
     }));
     this.caption = el("p", { class: "position", role: "status" });
     this.tabs = el("div", { class: "switches" });
@@ -77,7 +77,7 @@ export class Dock {
   /** Shows the report's cursor. */
   update() {
     const { run } = this.report;
-    const cursor = withoutGaps(run.events, this.report.cursor);
+    const cursor = withoutGaps(run.events, this.report.navigation.cursor);
     this.slider.max = String(run.events.count - 1);
     this.slider.valueAsNumber = this.#position;
     this.caption.replaceChildren(el("span", {}, describeCursor(run, cursor, this.report.viewport?.crossing)));
@@ -87,27 +87,32 @@ export class Dock {
     if (run.state) this.state.show(run.state, cursor, run.theme);
   }
 
-  /** Moves the cursor by one event. @param {-1 | 1} direction */
+  /** Moves the cursor by one event, and past hidden messages. @param {-1 | 1} direction */
   step(direction) {
-    if (this.report.finding) this.report.moveTo(this.#position + direction);
+    const { finding, run, navigation } = this.report;
+    if (!finding) return;
+    const from = this.#position;
+    let event = from + direction;
+    while (run.types.isHidden(event)) event += direction;
+    navigation.moveTo(event, direction > 0 && event < run.events.count ? from : undefined);
   }
 
   /** Moves the cursor to the nearest event that changes the state. @param {-1 | 1} direction */
   skip(direction) {
     const state = this.report.run?.state;
     const event = state ? findChange(state, this.#position, direction) : -1;
-    if (event >= 0) this.report.moveTo(event);
+    if (event >= 0) this.report.navigation.moveTo(event);
   }
 
   openMenu() {
-    openMilestones(this.report.run, ({ start, end }) => this.report.visit(start, end));
+    openMilestones(this.report.run, ({ start, end }) => this.report.navigation.visit(start, end));
   }
 
   togglePlay() {
     const { report } = this;
     if (this.#timer || !report.finding) return this.pause();
     report.showLanes(true);
-    if (this.#position === report.run.events.count - 1) report.moveTo(0);
+    if (this.#position === report.run.events.count - 1) report.navigation.moveTo(0);
     return this.#scheduleTick();
   }
 
@@ -118,7 +123,7 @@ export class Dock {
   }
 
   get #position() {
-    return lastEvent(this.report.run.events, this.report.cursor);
+    return lastEvent(this.report.run.events, this.report.navigation.cursor);
   }
 
   #scheduleTick() {
@@ -131,7 +136,7 @@ export class Dock {
     const { report } = this;
     const [first, last] = report.viewport?.seen() ?? [0, 0];
     const stride = Math.max(1, Math.floor((last - first) / TICKS_PER_VIEW));
-    report.moveTo(this.#position + stride, this.#position);
+    report.navigation.moveTo(this.#position + stride, this.#position);
     if (this.#position < report.run.events.count - 1 && !report.root.hidden) this.#scheduleTick();
   }
 

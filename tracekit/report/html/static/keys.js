@@ -41,8 +41,8 @@ export function press(key, report, switchTheme) {
   const actions = {
     n: () => report.turn(1),
     p: () => report.turn(-1),
-    ArrowRight: () => report.advance(1),
-    ArrowLeft: () => report.advance(-1),
+    ArrowRight: () => report.navigation.advance(1),
+    ArrowLeft: () => report.navigation.advance(-1),
     "[": () => report.dock.skip(-1),
     "]": () => report.dock.skip(1),
     " ": () => report.dock.togglePlay(),
@@ -55,12 +55,12 @@ export function press(key, report, switchTheme) {
     f: () => viewport.fit(),
     w: () => viewport.whole(),
     t: () => report.setAxis(viewport.axisName === "time" ? "order" : "time"),
-    x: () => report.toggleCut(),
+    x: () => report.navigation.toggleCut(),
     d: switchTheme,
-    Escape: () => report.reset(),
+    Escape: () => report.navigation.reset(),
     "?": help,
   };
-  const action = key.shiftKey && WALKS[key.key] ? () => report.walk(...WALKS[key.key]) : actions[key.key];
+  const action = key.shiftKey && WALKS[key.key] ? () => report.navigation.walk(...WALKS[key.key]) : actions[key.key];
   if (!action) return;
   key.preventDefault();
   if ("+-,.wtx".includes(key.key) || (key.shiftKey && WALKS[key.key])) report.showLanes(true);

@@ -1,19 +1,18 @@
 // @ts-check
-// Controls one run's part of the page: the open finding, the cursor, the selected step and events, and their views.
+// Controls one run's part of the page: opens a finding, and keeps its views in step with `Navigation`.
 
 import { allowed } from "./allowed.js";
 import { drawCharts } from "./charts.js";
-import { cursorAt, cursorOn, readCursor, writeCursor } from "./cursor.js";
+import { cursorAt, isInGap } from "./cursor.js";
 import { crossing, cutOf } from "./cut.js";
 import { Dock } from "./dock.js";
 import { button, el, number, plural } from "./dom.js";
-import { search } from "./events.js";
 import { LaneLegend } from "./legend.js";
 import { LinesPane } from "./lines.js";
 import { firstInView, listing } from "./listing.js";
 import { Minimap } from "./minimap.js";
+import { Navigation } from "./navigation.js";
 import { note } from "./note.js";
-import { cone } from "./order.js";
 import { pause } from "./packing.js";
 import { record } from "./record.js";
 import { openRun } from "./run.js";
@@ -36,10 +35,7 @@ export class Report {
   items = [];
   /** @type {Promise<void> | null} */
   loading = null;
-  /** @type {import("./order.js").Cone | null} */
-  cone = null;
-  second = -1;
-  step = -1;
+  navigation = new Navigation(this);
   query = "";
   hit = -1;
   settleTimer = 0;
@@ -48,12 +44,6 @@ export class Report {
   offline = false;
   /** The cut that the finding's picture refers to, if any. @type {{cut: Int32Array, ignored: Pick<Set<number>, "has">} | null} */
   given = null;
-  /** Only `#setCursor` changes it. */
-  cursor = cursorOn(new Int32Array());
-  /** Whether the cursor has left the story. */
-  isRoaming = false;
-  /** Whether a cursor at an event is drawn as a cut. */
-  showsCut = false;
   /** The pane of original lines, if the run has any. @type {LinesPane | null} */
   lines = null;
   /** The events that the log lists. */
@@ -85,7 +75,7 @@ export class Report {
       button("order", () => this.setAxis("order"), { "data-axis": "order", title: "Space events evenly, with causes to the left of their effects (t)" }),
       button("time", () => this.setAxis("time"), { "data-axis": "time", title: `Place events by ${data.time.label} (t)` }),
       button("fit", () => this.viewport?.fit(), { title: "Zoom to the story (f)" }), button("whole run", () => this.viewport?.whole(), { title: "Zoom out to the whole run (w)" }),
-      button("cut", () => this.toggleCut(), { title: "Show the cursor as a cut, which can be dragged in each lane (x)" }),
+      button("cut", () => this.navigation.toggleCut(), { title: "Show the cursor as a cut, which can be dragged in each lane (x)" }),
       this.lanes, button("PNG", () => this.viewport && savePng(name(), this.viewport), { title: "Save the diagram as an image" }),
       button("SVG", () => this.viewport && saveSvg(name(), this.viewport), { title: "Save the diagram as an image" }),
       button("save events", () => this.viewport && saveEvents(name(), this.run.events, this.viewport.visible), { title: "Save the events in view as a tracekit trace" }), this.note);
@@ -113,9 +103,9 @@ export class Report {
       this.viewport = new Viewport(this.run, {
         moved: () => this.#moved(),
         pointed: (event) => this.point(event),
-        chosen: (event, second) => this.choose(event, second),
-        draggedTo: (event) => this.#leaveStory(cursorAt(this.run.events, event)),
-        draggedCut: (cut) => cut.join() === this.cursor.cut.join() || this.#leaveStory(cursorOn(cut, this.cursor.cut)),
+        chosen: (event, second) => this.navigation.choose(event, second),
+        draggedTo: (event) => this.navigation.roam(cursorAt(this.run.events, event)),
+        draggedCut: (cut) => this.navigation.moveToCut(cut),
       });
       this.minimap = new Minimap(this.run, this.viewport, (id) => { location.hash = `#${id}`; });
       this.minimap.root.addEventListener("pointerdown", () => this.showLanes(true), { capture: true });
@@ -147,9 +137,9 @@ export class Report {
     this.run.state = await this.run.readState();
     await this.#loadLines();
     await pause();
-    this.#setCursor(this.cursor);
+    this.showCursor();
     this.viewport?.paint();
-    this.#explain();
+    this.showSelection();
     this.#list();
     await this.#charts();
   }
@@ -161,9 +151,9 @@ export class Report {
     return new LinesPane({
       pick: (event) => {
         this.showLanes(true);
-        if (this.cone?.event !== event) this.#pick(this.run.events.name(event));
+        if (this.navigation.cone?.event !== event) this.navigation.pick(this.run.events.name(event));
       },
-      moveTo: (event) => this.moveTo(event),
+      moveTo: (event) => this.navigation.moveTo(event),
       point: (event) => this.point(event),
       visit: this.served ? visit : undefined,
     });
@@ -178,7 +168,7 @@ export class Report {
   /** After new lines have arrived, shows the cursor in them and their matches in the lanes. */
   #markLines() {
     const { lines, viewport } = this;
-    lines?.follow(this.cursor);
+    lines?.follow(this.navigation.cursor);
     if (!lines || viewport?.found?.size !== 0) return;
     viewport.found = new Set(lines.matchingEvents);
     viewport.draw();
@@ -212,7 +202,8 @@ export class Report {
     const { run: { events }, viewport } = /** @type {any} */ (this);
     const [first, last] = viewport.seen();
     const complete = events.complete(Math.max(0, first - 1), Math.min(events.count - 1, last + 1));
-    if (!this.served || complete || events.place(last) - events.place(first) > this.served) return;
+    const needsView = !complete && events.place(last) - events.place(first) <= this.served;
+    if (!this.served || !(needsView || isInGap(events, this.navigation.cursor.event))) return;
     const [view, move] = [this.view(), this.settleTimer];
     if (await this.#fetch(named(view), () => move === this.settleTimer)) this.#show(view);
     else this.#annotate();
@@ -223,15 +214,8 @@ export class Report {
     const { run: { events }, viewport } = /** @type {any} */ (this);
     const listed = viewport.found || !(viewport.story.length || this.article.querySelector(".checked")) ? firstInView(viewport) : [];
     const lines = listed.map((event) => events.name(event) + events.words(event)).join();
-    if (lines !== this.listed) this.log.replaceChildren(...(listed.length ? listing(events, listed, Boolean(viewport.found), (name) => this.#pick(name)) : []));
+    if (lines !== this.listed) this.log.replaceChildren(...(listed.length ? listing(events, listed, Boolean(viewport.found), (name) => this.navigation.pick(name)) : []));
     this.listed = lines;
-  }
-
-  /** Selects an event by name, and zooms in far enough to see it. @param {string} name */
-  #pick(name) {
-    const event = this.run.events.find(name);
-    if (event >= 0) this.viewport?.reveal(event, true);
-    this.choose(event, false);
   }
 
   #arrange() {
@@ -274,30 +258,20 @@ export class Report {
     viewport.setStory(this.finding.steps, this.finding.verdict === "unknown" ? run.theme.unknown : run.theme.violated);
     viewport.nearby = this.finding.around ?? [];
     viewport.served = this.finding.server === undefined ? null : { step: this.finding.steps[this.finding.culprit], server: this.finding.server };
-    run.types.restore(view);
+    if (view.has("w") || view.has("hide")) run.types.restore(view); // a link to another finding keeps the filter
     viewport.axisName = view.get("axis") === "time" ? "time" : "order";
     viewport.laneSpec = this.lanes.value = view.get("lanes") || "";
-    this.showsCut = false;
     this.dock.state.logs.asked = this.finding.moment?.picture === "logs" ? this.finding.moment.index : null;
     this.dock.state.logs.first = null;
     this.lanesChosen = view.has("tab") ? view.get("tab") === "lanes" : this.#hasCause() || (view.has("e") && !view.has("w"));
     this.#listen();
-    this.#selectStep((parseInt(view.get("step") || "", 10) || 0) - 1);
-    viewport.setCut(this.given?.cut ?? null, this.given?.ignored);
+    this.navigation.restore(view);
     this.#resize();
     const [from, to] = (view.get("w") || "").split("~").map((name) => run.events.find(name));
-    const chosen = run.events.find(view.get("e") || "");
-    const cursor = readCursor(run.events, view);
+    const { cursor, isRoaming } = this.navigation;
     if (from >= 0 && to >= 0) viewport.show(viewport.axis.x[from], viewport.axis.x[to]);
-    else if (chosen >= 0) viewport.around(chosen);
-    else if (cursor && cursor.event >= 0) viewport.around(cursor.event);
+    else if (isRoaming && cursor.event >= 0) viewport.around(cursor.event);
     else viewport.fit();
-    this.cone = chosen >= 0 ? cone(run.events, chosen) : null;
-    this.#explain();
-    this.second = run.events.find(view.get("and") || "");
-    viewport.select(this.cone, this.second);
-    this.isRoaming = Boolean(cursor || this.cone);
-    this.#setCursor(cursor ?? this.#impliedCursor());
     viewport.paint();
     this.#annotate();
     requestAnimationFrame(() => this.minimap?.paint());
@@ -315,8 +289,8 @@ export class Report {
     const { viewport } = this;
     if (!viewport || this.tabs.hidden || chosen === this.lanesChosen) return;
     this.lanesChosen = chosen;
-    this.#selectStep(this.step);
-    this.#setCursor(this.cursor);
+    this.showStep();
+    this.showCursor();
     this.#resize();
     viewport.show(viewport.window[0], viewport.window[1]);
     viewport.paint();
@@ -328,8 +302,8 @@ export class Report {
       .filter((_, k) => this.finding.steps.some((/** @type {any} */ step) => step.number === k + 1));
     this.items.forEach((item, k) => {
       item.tabIndex = 0;
-      item.onclick = () => this.goTo(this.step === k ? -1 : k);
-      item.onkeydown = (key) => { if (key.key === "Enter" && key.target === item) this.choose(this.finding.steps[k].event, key.shiftKey); };
+      item.onclick = () => this.navigation.goTo(this.navigation.step === k ? -1 : k);
+      item.onkeydown = (key) => { if (key.key === "Enter" && key.target === item) this.navigation.choose(this.finding.steps[k].event, key.shiftKey); };
     });
   }
 
@@ -342,22 +316,19 @@ export class Report {
       const event = run.events.find(name);
       return event < 0 ? -1 : story.findLastIndex((/** @type {number} */ each) => each === event || each === run.events.partner.get(event));
     };
-    let isDrawn = false;
     const data = { step, story, steps: finding.steps, stepOf, proven: finding.verdict !== "unknown", width: this.stage.parentElement?.clientWidth, phase: run.theme.phase, theme: run.theme, time: run.time, events: run.events,
-      choose: (/** @type {string} */ name) => this.#pick(name),
+      choose: (/** @type {string} */ name) => this.navigation.pick(name),
       reveal: (/** @type {string} */ name) => {
         const event = run.events.find(name);
         const fault = run.faults.spans.find((/** @type {any} */ span) => span.start === event);
-        if (event >= 0) this.visit(event, fault ? fault.end ?? run.events.count - 1 : event);
+        if (event >= 0) this.navigation.visit(event, fault ? fault.end ?? run.events.count - 1 : event);
       },
       setCut: (/** @type {Record<string, number>} */ cut, /** @type {string[]} */ ignored) => {
         this.given = { cut: cutOf(run.events, cut), ignored: run.types.withMarkers(ignored.map((name) => run.events.find(name))) };
-        if (isDrawn) this.#leaveStory(cursorOn(this.given.cut)); // the user chose it in the picture
         return crossing(run.events, this.given.cut, this.given.ignored);
       } };
     this.given = null;
     this.picture.replaceChildren(...(draw ? [draw(finding.moment, data)] : []));
-    isDrawn = true;
     const tab = this.picture.firstElementChild?.getAttribute("data-tab"); // a picture with a tab replaces the lanes
     this.tabs.hidden = !tab;
     this.stage.hidden = Boolean(tab) && !this.lanesChosen;
@@ -366,27 +337,26 @@ export class Report {
     [...this.tabs.children].forEach((each, k) => each.setAttribute("aria-pressed", String(Boolean(k) === this.lanesChosen)));
   }
 
-  /** With -1 no step is selected, and the picture shows the one that breaks the rule. @param {number} step */
-  #selectStep(step) {
-    this.step = Math.max(-1, Math.min(this.finding.steps.length - 1, step));
-    if (this.viewport) this.viewport.current = this.step;
-    this.items.forEach((item, k) => item.classList.toggle("current", k === this.step));
-    this.#draw(this.step < 0 ? this.finding.culprit : this.step);
+  /** Marks the selected step. If there is none, the picture shows the one that breaks the rule. */
+  showStep() {
+    const { step } = this.navigation;
+    if (this.viewport) this.viewport.current = step;
+    this.items.forEach((item, k) => item.classList.toggle("current", k === step));
+    this.#draw(step < 0 ? this.finding.culprit : step);
   }
 
-  #clearSelection() {
-    this.cone = null;
-    this.second = -1;
-    this.viewport?.select(null, -1);
-    this.#explain();
+  /** Marks the selected events, and says why a selected operation is allowed. */
+  showSelection() {
+    const { cone, second } = this.navigation;
+    this.viewport?.select(cone, second);
+    this.why.replaceChildren(...(cone ? allowed(this.run, cone.event, (name) => this.navigation.pick(name)) : []));
   }
 
-  /** Moves the cursor, and with it every panel. @param {import("./cursor.js").Cursor} cursor */
-  #setCursor(cursor) {
+  /** Brings every panel to the cursor. */
+  showCursor() {
     const viewport = /** @type {Viewport} */ (this.viewport);
-    if (cursor !== this.cursor) this.dock.pause();
-    this.cursor = cursor;
-    const isCut = cursor.event < 0 || this.showsCut;
+    const { cursor, showsCut } = this.navigation;
+    const isCut = cursor.event < 0 || showsCut;
     viewport.cursor = isCut ? -1 : cursor.event;
     viewport.setCut(isCut ? cursor.cut : this.given?.cut ?? null, this.given?.ignored);
     this.dock.update();
@@ -394,139 +364,20 @@ export class Report {
     this.point(-1);
   }
 
-  /** Where the cursor is unless it was moved by itself: at the selected event or step, the finding, or the end. */
-  #impliedCursor() {
-    const { events } = this.run;
-    const { steps, culprit } = this.finding;
-    const selected = this.cone ?? steps[this.step];
-    if (!selected && this.given) return cursorOn(this.given.cut);
-    return cursorAt(events, (selected ?? steps.at(culprit))?.event ?? events.count - 1);
-  }
-
-  get #hasMovedCursor() {
-    const [now, implied] = [this.cursor, this.#impliedCursor()].map((one) => writeCursor(this.run.events, one).join());
-    return now !== implied;
-  }
-
-  /** Moves the cursor away from the selected step and events. @param {import("./cursor.js").Cursor} cursor */
-  #leaveStory(cursor) {
-    this.#clearSelection();
-    if (this.step >= 0) this.#selectStep(-1);
-    this.isRoaming = true;
-    this.#setCursor(cursor);
-  }
-
-  /** Moves the cursor to an event. @param {number} event @param {number} [since] the event after which changes are marked */
-  moveTo(event, since) {
-    if (!this.finding || !this.run.events.count) return;
-    const target = Math.max(0, Math.min(this.run.events.count - 1, event));
-    this.#leaveStory(cursorAt(this.run.events, target, since));
-    this.viewport?.reveal(target);
-  }
-
-  /** Zooms to an event, or to a period with the cursor at its end. @param {number} start @param {number} end */
-  visit(start, end) {
-    this.showLanes(true);
-    this.viewport?.around(start, end);
-    this.moveTo(end, start < end ? start : undefined);
-    if (start === end) this.choose(end, false);
-  }
-
-  /** Moves the cursor to a step of the story, or with -1 to the finding as a whole. @param {number} step */
-  goTo(step) {
-    this.#clearSelection();
-    this.#selectStep(step);
-    this.isRoaming = false;
-    this.#setCursor(this.#impliedCursor());
-    if (this.step >= 0) this.viewport?.reveal(this.cursor.event);
-    this.items[this.step]?.scrollIntoView({ block: "nearest" });
-    this.changed();
-  }
-
-  /** Takes one step: through the story, or through the events once the cursor has left it. @param {-1 | 1} direction */
-  advance(direction) {
-    if (this.isRoaming || !this.finding.steps.length) this.dock.step(direction);
-    else if (this.step < 0 && direction < 0) this.goTo(Infinity);
-    else this.goTo(Math.max(0, this.step + direction));
-  }
-
-  /** Clears the selection, and returns the cursor to the story if there is one. */
-  reset() {
-    if (this.isRoaming && this.finding.steps.length) this.goTo(this.step);
-    else this.choose(-1, false);
-  }
-
   /** Shows an event's details. With -1, it shows the cursor's event or the current step. @param {number} event */
   point(event) {
     const { viewport, run, finding } = /** @type {any} */ (this);
     if (!run || !finding) return;
     const { steps } = finding;
-    const step = steps[this.step < 0 ? finding.culprit : this.step];
-    const current = this.isRoaming ? this.cursor.event : step?.event ?? -1;
+    const step = steps[this.navigation.step < 0 ? finding.culprit : this.navigation.step];
+    const current = this.navigation.isRoaming ? this.navigation.cursor.event : step?.event ?? -1;
     const shown = event >= 0 ? event : current;
     if (viewport.pointedAt !== event || event < 0) {
       viewport.pointedAt = event;
       viewport.draw();
-      this.details.replaceChildren(shown >= 0 ? record(run, shown, this) : el("p", { class: "muted" }, "Hover over an event to see what was recorded. Click it to see its past and future.",
+      this.details.replaceChildren(shown >= 0 ? record(run, shown, this.navigation) : el("p", { class: "muted" }, "Hover over an event to see what was recorded. Click it to see its past and future.",
         run.explanations.size > 0 && " Click an operation to see why it is allowed."));
     }
-  }
-
-  /** Selects an event, or a second one to compare with it. @param {number} event @param {boolean} second */
-  choose(event, second) {
-    const { run, viewport } = /** @type {any} */ (this);
-    if (second && this.cone && event >= 0) this.second = event;
-    else {
-      this.second = -1;
-      this.cone = event < 0 || this.cone?.event === event ? null : cone(run.events, event);
-    }
-    viewport.select(this.cone, this.second);
-    if (event >= 0) viewport.reveal(event);
-    const movesCursor = event >= 0 && this.second < 0;
-    this.isRoaming ||= movesCursor;
-    this.#setCursor(movesCursor ? cursorAt(run.events, event) : this.cursor);
-    this.#explain();
-    if (this.why.firstChild) this.why.scrollIntoView({ block: "nearest" });
-    requestAnimationFrame(() => this.#annotate());
-    this.changed();
-  }
-
-  /** Says why the selected operation is allowed. */
-  #explain() {
-    this.why.replaceChildren(...(this.cone ? allowed(this.run, this.cone.event, (name) => this.#pick(name)) : []));
-  }
-
-  /** Selects the next event of the same process, or the nearest one in the lane above or below. @param {number} along @param {number} across */
-  walk(along, across) {
-    const { run, viewport } = this;
-    if (!run || !viewport?.scene) return;
-    const { events } = run;
-    const from = this.#cursorInView() ?? viewport.seen()[0];
-    const lanes = viewport.scene.lanes.map((/** @type {any} */ lane) => lane.process);
-    const own = events.lanes[lanes[lanes.indexOf(events.process[from]) + across]];
-    if (!own?.length) return;
-    const next = across ? own[Math.min(search(own, from), own.length - 1)] : own[events.index[from] + along];
-    if (next === undefined || next === this.cone?.event) return;
-    this.choose(next, false);
-    this.details.setAttribute("aria-live", "polite");
-  }
-
-  /** The cursor's event, if the user or a story has put it there and it is in view. */
-  #cursorInView() {
-    const [first, last] = this.viewport?.seen() ?? [0, -1];
-    const { event } = this.cursor;
-    const isPlaced = this.isRoaming || this.finding.steps.length;
-    return isPlaced && first <= event && event <= last ? event : undefined;
-  }
-
-  /** Switches between a cursor and a cut. If it is out of view, it moves to the middle. */
-  toggleCut() {
-    const { viewport } = this;
-    if (!viewport) return;
-    const [from, to] = viewport.window;
-    this.showsCut = viewport.cursor >= 0;
-    if (this.#cursorInView() === undefined) this.moveTo(viewport.axis.event((from + to) / 2));
-    else this.#setCursor(this.cursor);
   }
 
   /** @param {string} axis */
@@ -580,13 +431,16 @@ export class Report {
     viewport.found = query.trim() ? new Set(found) : null;
     viewport.draw();
     this.#list();
-    const since = this.query === query ? this.hit + 1 : viewport.seen()[0];
+    // A search for a finding's key must not lose the finding's moment.
+    const current = this.navigation.cursor.event;
+    const start = found.includes(current) ? current : viewport.seen()[0];
+    const since = this.query === query ? this.hit + 1 : start;
     this.query = query;
     if (problem || !query.trim()) return problem;
     this.hit = found.find((event) => event >= since) ?? found[0] ?? -1;
     if (found.length) {
       viewport.reveal(this.hit, true);
-      this.moveTo(this.hit);
+      this.navigation.moveTo(this.hit);
     }
     const lines = inLines.lines ? `, ${plural(inLines.lines, "line")}` : "";
     const among = run.events.part ? ` among the ${number(run.events.count)} in this report` : "";
@@ -598,14 +452,11 @@ export class Report {
     const { run, viewport } = /** @type {any} */ (this);
     const view = new URLSearchParams();
     if (!run || !viewport || !this.finding) return view;
-    if (this.step >= 0) view.set("step", String(this.step + 1));
-    if (this.cone) view.set("e", run.events.name(this.cone.event));
-    if (this.second >= 0) view.set("and", run.events.name(this.second));
+    this.navigation.save(view);
     if (!this.tabs.hidden && this.lanesChosen !== this.#hasCause()) view.set("tab", this.lanesChosen ? "lanes" : "picture");
     if (viewport.axisName === "time") view.set("axis", "time");
     run.types.save(view);
     if (viewport.laneSpec) view.set("lanes", viewport.laneSpec);
-    if (this.#hasMovedCursor) for (const [name, value] of writeCursor(run.events, this.cursor)) view.set(name, value);
     if (run.events.count) view.set("w", viewport.seen().map((/** @type {number} */ event) => run.events.name(event)).join("~"));
     return view;
   }
@@ -614,8 +465,8 @@ export class Report {
     if (!this.finding || !this.viewport) return;
     this.run.theme = theme();
     this.viewport.broken = this.finding?.verdict === "unknown" ? this.run.theme.unknown : this.run.theme.violated;
-    this.#selectStep(this.step);
-    this.#setCursor(this.cursor);
+    this.showStep();
+    this.showCursor();
     this.#resize();
     this.viewport.paint();
     this.minimap?.paint();
