@@ -139,12 +139,17 @@ def test_a_search_finds_fields_and_relations(open_page: Any) -> None:
     page.keyboard.press("/")
     field = page.locator("input[type=search]")
     output = page.locator("output")
-    for query, found in (
-        ("n1 term=4", 3), ("crash", 2), ("nothing-like-this", 0), ("before(n1:0)", 0), ("n2:1", 1),
-    ):  # fmt: skip
+    expected = {
+        "n1 term=4": "3 of 3 events",  # The cursor's own event matches, so the cursor stays.
+        "crash": "1 of 2 events",
+        "nothing-like-this": "no event",
+        "before(n1:0)": "no event",
+        "n2:1": "1 of 1 event",
+    }
+    for query, status in expected.items():
         field.fill(query)
         page.keyboard.press("Enter")
-        assert output.inner_text() == (f"1 of {found} event{'s' if found > 1 else ''}" if found else "no event"), query
+        assert output.inner_text() == status, query
     field.fill("before(n9:1)")
     page.keyboard.press("Enter")
     assert output.inner_text() == "there is no event n9:1"

@@ -37,6 +37,7 @@ PLOTLY = "plotly.js"
 NANOSECONDS = re.compile(r",?[ _]ns(?![a-z])")
 DATA = "<!--data-->"
 """A placeholder for the data, whose size limit depends on the rest of the page. Escaped text cannot contain it."""
+LARGE_RUN = 20_000
 
 
 def write_report(
@@ -121,6 +122,9 @@ def page(reports: Sequence[Report], size: int = SIZE, assets: str | None = None,
         plotly=packed,
         data=Markup(DATA),
     )
+    if sum(len(report.execution.trace) for report in reports) > LARGE_RUN:
+        # One character beyond ASCII makes a browser decode the whole file slowly, and in one task.
+        frame = frame.encode("ascii", "xmlcharrefreplace").decode()
     room = (size - len(frame)) // len(reports)
     return frame.replace(DATA, inert({"window": window, "runs": [report.data(room) for report in reports]}), 1) + "\n"
 

@@ -25,7 +25,7 @@ def page_style() -> str:
     """The complete style sheet: ``style.css``, then those of single components."""
     files = resources.files(__package__).joinpath("static").iterdir()
     components = sorted(file.name for file in files if file.name.endswith(".css") and file.name != STYLE)
-    return "\n".join(map(static, (STYLE, *components)))
+    return _escape("\n".join(map(static, (STYLE, *components))), r"\{:06x} ")
 
 
 @cache
@@ -38,7 +38,13 @@ def page_script() -> str:
     )
     entries = ", ".join(f'"{name}": modules["{FAMILIES}/{name}"].draw' for name in pictures)
     body = bundle("app", *(f"{FAMILIES}/{name}" for name in pictures))
+    body = _escape(body, r"\u{:04x}")
     return f'"use strict";\n(() => {{\n{body}\nmodules["app"].start({{ {entries} }});\n}})();'
+
+
+def _escape(source: str, pattern: str) -> str:
+    """Writes source code in ASCII. HTML's own escapes have no effect in a script or a style sheet."""
+    return re.sub(r"[\x80-\uffff]", lambda match: pattern.format(ord(match[0])), source)
 
 
 def bundle(*names: str) -> str:

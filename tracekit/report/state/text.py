@@ -17,7 +17,7 @@ from tracekit.vocabulary.state import NOTHING, UNKNOWN
 
 MAX_PROCESSES = 40
 MAX_ITEMS = 12
-MAX_TERMS = 6
+MAX_TERMS = 8
 MAX_VALUE_LENGTH = 60
 LEGEND = f"* changed by this event   {UNKNOWN} unknown   {NOTHING} nothing recorded"
 

@@ -3,12 +3,15 @@
 
 import { button, el, visible } from "./dom.js";
 import { press } from "./keys.js";
+import { pause } from "./packing.js";
 import { Report } from "./report.js";
 
 /** @param {Record<string, (moment: any, data: any) => Node>} pictures by the name in `moment.picture` */
-export function start(pictures) {
-  document.documentElement.classList.add("live");
+export async function start(pictures) {
+  await pause();
   const data = JSON.parse(/** @type {HTMLElement} */ (document.getElementById("data")).textContent || "");
+  await pause();
+  document.documentElement.classList.add("live");
   const roots = /** @type {HTMLElement[]} */ ([...document.querySelectorAll(".run")]);
   let restoring = 0;
   let known = ""; // any other hash is still waiting for `follow`

@@ -10,6 +10,9 @@ const NEAR = 16; // columns on either side of a step that are never folded
 const NARROW = 5; // the width of a fold, in columns
 
 export class Axis {
+  /** @type {Map<number, {view: string, counts: number[]}>} */
+  #histograms = new Map();
+
   /** @param {string} name @param {Float64Array} x of each event @param {Fold[]} [folds] */
   constructor(name, x, folds = []) {
     this.name = name;
@@ -55,10 +58,24 @@ export class Axis {
    */
   before(events, process, value) {
     const lane = events.lanes[process];
-    const next = this.place(lane, value);
+    const next = search(lane, search(this.reach, value)); // faster than `place`, whose steps all miss the cache
     if (!events.part || !next || next === lane.length) return events.rank(process, next);
     const [from, to, known] = [this.reach[lane[next - 1]], this.reach[lane[next]], events.rank(process, next - 1) + 1];
     return known + ((value - from) / (to - from)) * (events.rank(process, next) - known);
+  }
+
+  /**
+   * How many events a process has in each of some equal bins. It is remembered, since moving the cursor keeps the view.
+   * @param {Events} events @param {number} process @param {number} from @param {number} width @param {number} bins
+   */
+  histogram(events, process, from, width, bins) {
+    const view = [from, width, bins].join();
+    const known = this.#histograms.get(process);
+    if (known?.view === view) return known.counts;
+    const ends = Array.from({ length: bins + 1 }, (_, k) => this.before(events, process, from + k * width));
+    const counts = ends.slice(1).map((end, k) => end - ends[k]);
+    this.#histograms.set(process, { view, counts });
+    return counts;
   }
 
   /** The first event at or after an axis value. @param {number} value */

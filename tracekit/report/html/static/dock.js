@@ -70,6 +70,7 @@ export class Dock {
   fit(data) {
     const [table] = data.state.tables;
     const rows = table ? table.processes.length + 2 + Number(table.keys.names.count > 0) : 1;
+    this.root.classList.toggle("has-logs", Boolean(table?.logs));
     const least = this.#panes.size > 1 ? 8 : 1;
     this.root.style.setProperty("--rows", String(Math.max(least, rows)));
   }

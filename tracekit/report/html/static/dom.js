@@ -60,11 +60,53 @@ function fill(node, properties, children) {
     else if (name === "style") node.style.cssText = value; // strict policies allow this, but not the style attribute
     else node.setAttribute(name, value === true ? "" : visible(value));
   }
-  for (const child of children.flat(Infinity)) {
-    if (child === null || child === undefined || child === false) continue;
-    node.append(child instanceof Node ? child : document.createTextNode(visible(child)));
-  }
+  append(node, children);
   return node;
+}
+
+/** @param {Element} node @param {any[]} children */
+function append(node, children) {
+  for (const child of children) {
+    if (child === null || child === undefined || child === false) continue;
+    if (Array.isArray(child)) append(node, child);
+    else node.append(child instanceof Node ? child : visible(child));
+  }
+}
+
+/**
+ * Makes an element's children equal to these. It keeps what it can, so that the browser has less to lay out again.
+ * @param {Element} parent @param {Node[]} wanted nodes in which only buttons and inputs have listeners
+ */
+export function patchChildren(parent, wanted) {
+  const existing = listChildren(parent);
+  for (const surplus of existing.slice(wanted.length)) surplus.remove();
+  wanted.forEach((node, k) => {
+    const old = existing[k];
+    const name = node.nodeName;
+    if (!old) parent.append(node);
+    else if (old.nodeName !== name || name === "BUTTON" || name === "INPUT") old.replaceWith(node);
+    else if (node instanceof Element) patchElement(old, node);
+    else if (old.nodeValue !== node.nodeValue) old.nodeValue = node.nodeValue;
+  });
+}
+
+/** This is several times faster than copying `childNodes`. @param {Node} parent */
+function listChildren(parent) {
+  const children = [];
+  for (let child = parent.firstChild; child; child = child.nextSibling) children.push(child);
+  return children;
+}
+
+/** @param {any} old @param {Element} wanted */
+function patchElement(old, wanted) {
+  for (const name of old.getAttributeNames()) if (!wanted.hasAttribute(name)) old.removeAttribute(name);
+  for (const name of wanted.getAttributeNames()) {
+    const value = wanted.getAttribute(name);
+    if (value === old.getAttribute(name)) continue;
+    if (name === "style") old.style.cssText = value;
+    else old.setAttribute(name, value);
+  }
+  patchChildren(old, listChildren(wanted));
 }
 
 /** Wraps a string from the trace, so that its writing direction does not affect its surroundings. @param {unknown} text @param {string} [name] */

@@ -32,15 +32,9 @@ export function drawDensity(s, axis, where) {
   const bars = Math.ceil((s.right - s.left) / step);
   const width = (s.to - s.from) / bars;
   for (const lane of s.lanes) {
-    const counts = new Float32Array(bars);
-    let before = axis.before(s.events, lane.process, s.from);
-    let most = 4;
-    for (let k = 0; k < bars; k++) {
-      const next = axis.before(s.events, lane.process, s.from + (k + 1) * width);
-      counts[k] = !where || where(s.from + (k + 0.5) * width) ? next - before : 0;
-      most = Math.max(most, counts[k]);
-      before = next;
-    }
+    const all = axis.histogram(s.events, lane.process, s.from, width, bars);
+    const counts = where ? all.map((count, k) => (where(s.from + (k + 0.5) * width) ? count : 0)) : all;
+    const most = Math.max(4, ...counts);
     const bottom = Math.floor(lane.top + lane.height - (lane.height > 24 ? 2 : 1));
     const room = Math.floor(bottom - lane.top - measureHeadroom(s, lane));
     pen.globalAlpha = 0.6;

@@ -26,6 +26,8 @@ export class Events {
   /** The first message that each event received and the first that it sent, as indexes into `received`, or -1. */
   arrival = new Int32Array(0);
   departure = new Int32Array(0);
+  /** Whether each process sends or receives any. */
+  hasMessages = new Uint8Array(0);
   /** The next message of the same send. A broadcast has several. */
   sibling = new Int32Array(0);
   /** The other end of each operation. An invocation without a completion maps to itself. @type {Map<number, number>} */
@@ -100,6 +102,8 @@ export class Events {
       this.sibling[k] = this.departure[this.sent[k]];
       this.departure[this.sent[k]] = k;
     }
+    const isLinked = (/** @type {number} */ event) => this.arrival[event] >= 0 || this.departure[event] >= 0;
+    this.hasMessages = Uint8Array.from(this.lanes, (lane) => Number(this.sent.length > 0 && lane.some(isLinked)));
     for (let k = 0; k < invoked.length; k++) {
       this.partner.set(invoked[k], invoked[k] + lasts[k]);
       if (lasts[k]) this.partner.set(invoked[k] + lasts[k], invoked[k]);

@@ -54,6 +54,7 @@ export function legend(used, meanings = {}) {
 export class LaneLegend {
   /** @type {HTMLElement[]} */
   #buttons = [];
+  #symbols = "";
   #group = el("li", { class: "types", hidden: true }, "messages:");
   root = el("ul", { class: "legend", "aria-label": "Legend" }, this.#group);
 
@@ -77,6 +78,9 @@ export class LaneLegend {
       toggle.hidden = !isFiltered && !scene?.typesInView.has(type) && toggle !== document.activeElement;
     });
     this.#group.hidden = this.#buttons.every((toggle) => toggle.hidden);
+    const symbols = [isProven, ...scene?.legend ?? []].join();
+    if (symbols === this.#symbols) return;
+    this.#symbols = symbols;
     while (this.#group.nextSibling) this.#group.nextSibling.remove();
     this.root.append(...legend(scene?.legend ?? [], isProven ? {} : SUSPECTED).children);
   }

@@ -12,7 +12,7 @@ import { UNKNOWN } from "./state.js";
  */
 
 const WINDOW = 10;
-const MAX_TERMS = 6;
+const MAX_TERMS = 8;
 const NO_ENTRY = -2;
 const UNKNOWN_ENTRY = -1;
 
@@ -39,6 +39,7 @@ export class LogView {
     const entries = now.map((log) => readEntries(tree, log, first, count));
     const oldEntries = before.map((log) => readEntries(tree, log, first, count));
 
+    /** @type {import("./state_panel.js").Column[]} */
     const columns = Array.from({ length: count }, (_, offset) => {
       const index = first + offset;
       const draw = (/** @type {number} */ process) => {
@@ -48,13 +49,13 @@ export class LogView {
         cell.classList.toggle("asked", index === this.asked);
         return cell;
       };
-      return { heading: el("span", { class: "index" }, index), name: `entry ${index}`, draw };
+      return { heading: index, name: `entry ${index}`, draw };
     });
     const summarize = (/** @type {number} */ process) => {
       const text = describeLog(tree, now[processes.indexOf(process)]);
-      return el("td", { class: "muted" }, traced(text, "value"));
+      return el("td", { class: "muted whole-log", title: text }, traced(text, "value"));
     };
-    columns.push({ heading: el("span", {}, "whole log"), name: "log", draw: summarize });
+    columns.push({ heading: "whole log", name: "log", draw: summarize });
     const footer = el("p", { class: "log-tools" }, this.#drawTools(first), this.#drawProgress(before, now, cursor));
     return { columns, footer };
   }
@@ -76,8 +77,8 @@ export class LogView {
     const term = tree.term[entry];
     const command = tree.command(entry) ?? "";
     const title = `Entry ${tree.index[entry]}, term ${term}${isCommitted ? ", committed" : ""}\n${command}`;
-    const box = el("div", { class: "entry", style: `--phase: ${theme.phase(term)}`, title },
-      el("span", { class: "value" }, `t${term}`), this.showsCommands && traced(shortened(command, 28), "command"));
+    const box = el("div", { class: "entry value", style: `--phase: ${theme.phase(term)}`, title },
+      `t${term}`, this.showsCommands && traced(shortened(command, 28), "command"));
     box.classList.toggle("committed", isCommitted);
     return el("td", { class: "slot" }, box);
   }

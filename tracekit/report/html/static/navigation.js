@@ -79,8 +79,8 @@ export class Navigation {
   moveTo(event, since) {
     if (!this.report.finding || !this.#events.count) return;
     const target = Math.max(0, Math.min(this.#events.count - 1, event));
+    this.#viewport.reveal(target); // first, because it measures the page
     this.roam(cursorAt(this.#events, target, since));
-    this.#viewport.reveal(target);
   }
 
   /** Zooms to an event, or to a period with the cursor at its end. @param {number} start @param {number} end */
@@ -117,9 +117,9 @@ export class Navigation {
 
   /** Selects or deselects an event, or selects a second one. @param {number} event @param {boolean} isSecond */
   choose(event, isSecond = false) {
+    if (event >= 0) this.#viewport.reveal(event);
     if (isSecond && this.cone && event >= 0) this.#select(this.cone.event, event);
     else this.#select(this.cone?.event === event ? -1 : event);
-    if (event >= 0) this.#viewport.reveal(event);
     const movesCursor = event >= 0 && this.second < 0;
     this.isRoaming ||= movesCursor;
     this.#setCursor(movesCursor ? cursorAt(this.#events, event) : this.cursor);

@@ -1,9 +1,17 @@
 // @ts-check
 // Happens-before over the whole run. One pass over the messages is enough, because they are in causal order.
 
-import { FAULT } from "./events.js";
+import { FAULT, search } from "./events.js";
 
 /** @typedef {import("./events.js").Events} Events */
+
+/** After this many messages, a pass stops if it already has all events that the remaining ones could add. */
+const BATCH = 16;
+
+/** Lanes without messages do not count. @param {Events} events @param {(lane: Uint32Array, p: number) => boolean} test */
+function inEveryLane({ lanes, hasMessages }, test) {
+  return lanes.every((lane, p) => !hasMessages[p] || test(lane, p));
+}
 
 /**
  * How many events of each process happen before an event, counting the event itself.
@@ -13,9 +21,10 @@ export function past(events, event) {
   const { process, index, received, sent } = events;
   const known = new Uint32Array(events.processes.length);
   known[process[event]] = index[event] + 1;
-  for (let k = received.length - 1; k >= 0; k--) {
+  for (let k = search(received, event + 1) - 1; k >= 0; k--) {
     const to = received[k];
-    if (to > event || index[to] >= known[process[to]]) continue;
+    if (k % BATCH === 0 && inEveryLane(events, (lane, p) => (lane[known[p]] ?? Infinity) > to)) break;
+    if (index[to] >= known[process[to]]) continue;
     const from = sent[k];
     if (index[from] >= known[process[from]]) known[process[from]] = index[from] + 1;
   }
@@ -31,7 +40,8 @@ export function future(events, event) {
   const { process, index, received, sent, lanes } = events;
   const first = Uint32Array.from(lanes, (lane) => lane.length);
   first[process[event]] = index[event];
-  for (let k = 0; k < received.length; k++) {
+  for (let k = search(received, event); k < received.length; k++) {
+    if (k % BATCH === 0 && inEveryLane(events, (lane, p) => (lane[first[p] - 1] ?? -1) < received[k])) break;
     const from = sent[k];
     if (from < event || index[from] < first[process[from]]) continue;
     const to = received[k];

@@ -19,7 +19,7 @@ export function record(run, event, { cone: chosen, second }) {
     around && el("p", { class: "relations" }, el("b", { class: "past" }, `◀ ${least}${number(around.past)} before`), " · ",
       el("b", { class: "future" }, `${least}${number(around.future)} after ▶`), ` · ${most}${number(around.concurrent)} ${events.sent.length && !run.partial.length ? "concurrent" : "in other processes, not ordered by any message"}`),
     chosen && second >= 0 && second !== chosen.event && between(run, chosen, second),
-    el("dl", { class: "fields" }, rows.map(([name, value]) => [el("dt", {}, traced(name)), el("dd", {}, traced(value), " ", inUnits(name, value))])),
+    el("dl", { class: "fields" }, rows.map(([name, value]) => [el("dt", {}, traced(name)), el("dd", { class: value.length > 60 && "long" }, traced(value), " ", inUnits(name, value))])),
     omitted.length > 0 && el("p", { class: "muted" }, `Left out to keep the report small: ${omitted.join(", ")}. `,
       el("code", {}, run.command("--around", event)), " shows them."));
 }

@@ -6,7 +6,7 @@ import { drawCharts } from "./charts.js";
 import { cursorAt, isInGap } from "./cursor.js";
 import { crossing, cutOf } from "./cut.js";
 import { Dock } from "./dock.js";
-import { button, el, number, plural } from "./dom.js";
+import { button, el, number, patchChildren, plural } from "./dom.js";
 import { LaneLegend } from "./legend.js";
 import { LinesPane } from "./lines.js";
 import { firstInView, listing } from "./listing.js";
@@ -39,6 +39,7 @@ export class Report {
   query = "";
   hit = -1;
   settleTimer = 0;
+  annotation = 0;
   /** The last query to the server, and whether the server failed to respond. */
   asked = "";
   offline = false;
@@ -375,8 +376,8 @@ export class Report {
     if (viewport.pointedAt !== event || event < 0) {
       viewport.pointedAt = event;
       viewport.draw();
-      this.details.replaceChildren(shown >= 0 ? record(run, shown, this.navigation) : el("p", { class: "muted" }, "Hover over an event to see what was recorded. Click it to see its past and future.",
-        run.explanations.size > 0 && " Click an operation to see why it is allowed."));
+      patchChildren(this.details, [shown >= 0 ? record(run, shown, this.navigation) : el("p", { class: "muted" }, "Hover over an event to see what was recorded. Click it to see its past and future.",
+        run.explanations.size > 0 && " Click an operation to see why it is allowed.")]);
     }
   }
 
@@ -390,7 +391,8 @@ export class Report {
     const { viewport, minimap } = /** @type {any} */ (this);
     minimap?.move();
     for (const tool of this.tools.querySelectorAll("[data-axis]")) tool.setAttribute("aria-pressed", String(tool.getAttribute("data-axis") === viewport.axisName));
-    requestAnimationFrame(() => this.#annotate());
+    cancelAnimationFrame(this.annotation);
+    this.annotation = requestAnimationFrame(() => this.#annotate());
     clearTimeout(this.settleTimer);
     this.settleTimer = setTimeout(() => this.#settled(), 200);
   }
@@ -405,8 +407,9 @@ export class Report {
       this.#arrange();
     };
     const served = this.offline ? "the server has stopped, so no more events can be loaded" : "zoom in to load individual events";
-    this.note.replaceChildren(...note(run, viewport, this.served ? served : ""),
+    const parts = el("span", {}, note(run, viewport, this.served ? served : ""),
       ...(hidden || viewport.all ? [" · ", button(viewport.all ? "fewer processes" : plural(hidden, "more process"), toggle, { class: "link" })] : []));
+    patchChildren(this.note, [...parts.childNodes]);
   }
 
   /** @param {number} by */

@@ -147,9 +147,15 @@ export class Lifetimes {
 /** @param {any} packed @param {Events} events with their fields unpacked */
 export async function openState(packed, events) {
   const tables = [];
-  for (const table of packed.tables) tables.push(await openTable(table, events));
+  const omitted = [...packed.omitted];
+  const isOmitted = (/** @type {any} */ series) => events.packed.omitted.includes(series.values.field);
+  for (const table of packed.tables) {
+    omitted.push(...table.series.filter(isOmitted).map((/** @type {any} */ series) => series.name));
+    const series = table.series.filter((/** @type {any} */ one) => !isOmitted(one));
+    tables.push(await openTable({ ...table, series }, events));
+  }
   const down = await Series.open(packed.down, events);
-  return { events, tables, down, omitted: packed.omitted, caveats: packed.caveats, components: packed.components };
+  return { events, tables, down, omitted, caveats: packed.caveats, components: packed.components };
 }
 
 /**

@@ -1,7 +1,7 @@
 // @ts-check
 // The state panel: tables with a row for each process, as they are at the cursor. What just changed is marked.
 
-import { el, number, shortened, traced } from "./dom.js";
+import { el, number, patchChildren, shortened, traced } from "./dom.js";
 import { LogView } from "./log_view.js";
 import { ALL_KEYS, NOTHING, UNKNOWN } from "./state.js";
 
@@ -45,7 +45,7 @@ export class StatePanel {
     const { state, cursor, theme } = this.#shown;
     const focused = this.root.querySelector(":focus")?.getAttribute("aria-label");
     const tables = state.tables.map((table) => this.#drawTable(state, table, cursor, theme));
-    this.root.replaceChildren(...tables, el("p", { class: "muted remarks" }, describeLimits(state)));
+    patchChildren(this.root, [...tables, el("p", { class: "muted" }, describeLimits(state))]);
     if (focused) /** @type {HTMLElement | null} */ (this.root.querySelector(`[aria-label="${focused}"]`))?.focus();
   }
 
@@ -66,7 +66,7 @@ export class StatePanel {
     const drawRow = (/** @type {number} */ process) => {
       const cells = columns.map(({ name, draw }) => {
         const cell = draw(process);
-        cell.dataset.column = name;
+        cell.setAttribute("data-column", name);
         return cell;
       });
       const isDown = state.down.read(cursor.cut, process) === "true";
@@ -178,7 +178,7 @@ function drawHead(table, columns) {
     groups[groups.length - 1].span++;
   }
   const keys = groups.map(({ title, span }) => el(title ? "th" : "td", { colspan: span }, traced(shortened(title, 40))));
-  const headings = columns.map(({ heading }) => el("th", { scope: "col" }, heading));
+  const headings = columns.map(({ heading }) => el("th", { scope: "col", class: typeof heading === "number" && "slot" }, heading));
   return el("thead", {},
     groups.length > 1 && el("tr", { class: "key-names" }, keys),
     el("tr", {}, el("th", { class: "title" }, table.title), headings));

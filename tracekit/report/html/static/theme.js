@@ -4,6 +4,7 @@
 const NAMES = ["ink", "muted", "line", "line-strong", "panel", "sunken", "violated", "unknown", "holds", "cause", "focus", "select", "past", "future", "fault",
   "pink", "sky", "amber", "green", "olive", "indigo"];
 const GOLDEN = (Math.sqrt(5) - 1) / 2;
+const phaseColors = new Map();
 
 /**
  * The color of a term, in both themes. Golden-ratio steps never repeat a hue, and keep neighbors far apart.
@@ -11,6 +12,12 @@ const GOLDEN = (Math.sqrt(5) - 1) / 2;
  * @param {number} number
  */
 function phase(number) {
+  if (!phaseColors.has(number)) phaseColors.set(number, choosePhaseColor(number));
+  return phaseColors.get(number);
+}
+
+/** @param {number} number */
+function choosePhaseColor(number) {
   const hue = 35 + 295 * ((0.95 + Math.abs(number) * GOLDEN) % 1);
   return `hsl(${hue.toFixed(1)}, 66%, ${[62, 49, 37][Math.abs(number) % 3]}%)`;
 }

@@ -354,8 +354,7 @@ export class Viewport {
     if (!other) {
       const ratio = devicePixelRatio || 1;
       this.scene = s;
-      this.canvas.width = this.root.clientWidth * ratio;
-      this.canvas.height = (s.height + this.top) * ratio;
+      this.#clear(Math.floor(this.root.clientWidth * ratio), Math.floor((s.height + this.top) * ratio));
       this.canvas.style.height = `${s.height + this.top}px`;
       pen.scale(ratio, ratio);
     }
@@ -400,6 +399,12 @@ export class Viewport {
       pen.fillStyle = lane.main ? colours.ink : colours.muted;
       if (lane.height >= 11) pen.fillText(shortened(lane.name, 18), 6, lane.middle + 4);
     }
+  }
+
+  /** Setting a size also clears a canvas, but makes the browser lay out the page again. @param {number} width @param {number} height */
+  #clear(width, height) {
+    if (this.canvas.width !== width || this.canvas.height !== height) Object.assign(this.canvas, { width, height });
+    else this.canvas.getContext("2d")?.reset();
   }
 
   /** @param {any} s @param {number | undefined} event @param {number} radius */

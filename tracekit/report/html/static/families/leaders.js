@@ -36,7 +36,7 @@ export function draw(moment, { width, theme, reveal }) {
       sorted.map((bar, at) => {
         const [from, to] = [x(bar.start), Math.max(x(bar.start) + (dense ? 0.2 : 3), x(bar.end))];
         const next = at + 1 < sorted.length ? x(sorted[at + 1].start) : right;
-        const label = !dense && placeLabel(bar.labels, { from, to, free, next }, `12px ${theme.sans}`);
+        const label = !dense && next - from > 4 * PADDING && placeLabel(bar.labels, { from, to, free, next }, `12px ${theme.sans}`);
         if (label) free = label.end;
         return svg("g", { class: `period ${bar.kind}`, style: `--phase: ${theme.phase(bar.term ?? 1)}`, onclick: () => reveal(bar.from) }, svg("title", {}, bar.text),
           svg("rect", { x: from, y: y - BAR / 2, width: to - from, height: BAR, rx: 3 }), label && svg("text", { class: label.across && "across", x: label.x, y: y + 4 }, label.text));
