@@ -22,6 +22,9 @@ def vocabulary_page() -> str:
     parts = [VOCABULARY]
     for entry in vocabularies().values():
         parts += [f"## {entry.domain}", f"{entry.summary}."]
+        if entry.state:
+            names = ", ".join(one.name for one in (*entry.state.variables, *entry.state.collections))
+            parts.append(f"Shown as a process's state: {names}.")
         if entry.fields:
             parts.append(_fields(entry.fields))
         if entry.events:

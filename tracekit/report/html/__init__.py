@@ -10,6 +10,9 @@ The findings are plain HTML (``static/page.html``) and can be read without scrip
   ``minimap.js`` draws the whole run.
 - ``arrows.py`` gives each message a type, which ``static/messages.js`` draws and ``legend.js`` filters.
 - ``snapshots.py`` lists the snapshots with their ledgers.
+- ``states.py`` packs the changes of state (`tracekit.report.state`), which ``static/state_panel.js`` shows.
+- ``lines.py`` packs the original lines for ``static/lines.js``. ``static/dock.js`` holds both panes.
+- ``static/navigation.js`` moves the cursor (``cursor.js``), which all views follow.
 - ``charts.py`` builds the charts, and ``static/charts.js`` draws them with Plotly.
 - ``static/families/`` has one file per picture that is specific to a family of checks. Each exports
   ``draw(moment, data)``, which is given `Violation.moment`. A figure with ``data-tab`` takes the place of the lanes.

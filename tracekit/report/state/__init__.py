@@ -9,5 +9,6 @@ for the whole run. The state at a cut is then a binary search, which ``html/stat
     lifetimes.py    what lasts from one event to another: locks, calls, messages in flight
     derived.py      fields that follow from others: balances, the ends of leases
     raft_logs.py    Raft's logs
+    caveats.py      what a displayed state rests on
     text.py         the tables at one event, for the terminal
 """
