@@ -1,12 +1,16 @@
 """The state of runs that record only part of it: what is not known is shown as unknown."""
 
+import pyarrow as pa
+import pyarrow.parquet as pq
 import pytest
 
+import tracekit
 from tests.report.panel import read_terminal
 from tests.samples import FOLDER, NAMES, result_of
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import main
 from tracekit.execution import Execution
+from tracekit.report.html import render_report
 from tracekit.trace.builder import TraceBuilder
 
 
@@ -136,3 +140,12 @@ def test_show_at(capsys, options, code, text):
         main(["show", str(FOLDER / "raft-lost-entry.parquet"), *options])
     assert stop.value.code == code
     assert text in " ".join("".join(capsys.readouterr()).split())
+
+
+@pytest.mark.parametrize(("sample", "field"), [("raft-figure8", "raft.entry_terms"), ("raft-stale-reads", "value")])
+def test_a_number_in_place_of_a_list_still_gives_a_report(tmp_path, sample, field):
+    table = pq.read_table(FOLDER / f"{sample}.parquet")
+    numbers = pa.array([None if cell is None else 1 for cell in table[field].to_pylist()])
+    pq.write_table(table.drop_columns(field).append_column(field, numbers), tmp_path / "run.parquet")
+    result = tracekit.analyze(tmp_path / "run.parquet")
+    assert result.verdict.upper() in render_report(result, result.require_execution())

@@ -99,7 +99,9 @@ def go_to(tab, text):
 def test_the_menu_leads_to_the_logs_at_an_election_and_the_commits_in_a_partition(tab, tmp_path, readme_run):
     result, lanes = readme_run
     open_report(tab, tmp_path, result)
-    go_to(tab, "n5 becomes leader")
+    assert (tmp_path / "page.html").read_bytes().isascii()
+    assert tab.text(".top .mark") + tab.text("[aria-label=Play]") == "✓▶"
+    go_to(tab, "n5 leader")
     won = [event["name"] for event in lanes["n5"]].index("raft.become_leader")
     assert cursor_of(tab) == f"n5:{won}"
     assert_shows(read_panel(tab), state_at(lanes, cut_after(result.require_execution(), f"n5:{won}")))

@@ -80,9 +80,9 @@ def test_a_limit_comes_with_advice_that_works(monkeypatch):
 def test_recorded_faults_and_elections_surround_a_stale_read():
     nearby = report_of(SAMPLES / "raft-stale-reads.parquet").surroundings[f"{LINEARIZABLE}/1"]
     assert [(one.event, one.when, one.what) for one in nearby[1:4]] == [
-        ("nemesis:1", "105.4 ms before", "the network was partitioned (n2 | n3 n1)"),
-        ("n1:37", "48.54 ms before", "n1 became the leader in term 2"),
-        ("nemesis:2", "407 ms after", "the partition ended"),
+        ("nemesis:1", "105.4 ms earlier", "the network was partitioned (n2 | n3 n1)"),
+        ("n1:37", "48.54 ms earlier", "n1 became the leader in term 2"),
+        ("nemesis:2", "407 ms later", "the partition ended"),
     ]
 
 

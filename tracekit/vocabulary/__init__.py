@@ -64,7 +64,7 @@ def summarize(fields: Mapping[str, Any], kind: str) -> str:
     name = fields.get("name")
     vocabulary = find_vocabulary(str(name).partition(".")[0]) if name else None
     if vocabulary is not None:
-        return vocabulary.describe(str(name), {**fields, "kind": kind})
+        return _describe_in(vocabulary, str(name), {**fields, "kind": kind})
     if isinstance(fields.get("txn"), list) and all(isinstance(step, dict) for step in fields["txn"]):
         return _transaction(fields["txn"], kind)
     if fields.get("f") is not None:
@@ -76,10 +76,17 @@ def summarize(fields: Mapping[str, Any], kind: str) -> str:
     return f"{kind} {name}" if kind != "internal" else str(name)
 
 
+def _describe_in(vocabulary: Vocabulary, name: str, fields: Mapping[str, Any]) -> str:
+    try:
+        return vocabulary.describe(name, fields)
+    except TypeError:  # A Parquet file may give a field another type, such as a number for a list.
+        return name
+
+
 def _by_fields(fields: Mapping[str, Any]) -> str:
     """Describes an unnamed event from the fields of its domain: ``commits t7``."""
     domains = dict.fromkeys(field.partition(".")[0] for field in fields if "." in field)
-    descriptions = (vocabularies()[domain].describe("", fields) for domain in domains if domain in vocabularies())
+    descriptions = (_describe_in(vocabularies()[domain], "", fields) for domain in domains if domain in vocabularies())
     return next(filter(None, (text.strip(", ") for text in descriptions)), "")
 
 

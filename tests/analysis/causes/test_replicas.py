@@ -44,9 +44,9 @@ def test_values_messages_and_surroundings_are_those_of_the_store(tmp_path, wordi
 
     (nearby,) = find_surroundings({"first": result.violations[0]}, result.execution, drawn).values()
     assert [(one.when, one.what, one.source, one.message) for one in nearby] == [
-        ("260 ms before", "n1: network", "n1.log:28", store.words["cut"]),
-        ("257 ms before", "n2: leadership", "n2.log:10", store.words["elected"]),
-        ("96 ms after", "n1: network", "n1.log:29", store.words["healed"]),
+        ("260 ms earlier", "n1: network", "n1.log:28", store.words["cut"]),
+        ("257 ms earlier", "n2: leadership", "n2.log:10", store.words["elected"]),
+        ("96 ms later", "n1: network", "n1.log:29", store.words["healed"]),
     ]
 
 

@@ -22,7 +22,7 @@ MAX_BEFORE, MAX_AFTER = 3, 1
 
 
 class Nearby(NamedTuple):
-    """An election or a fault. when: ``14 ms before``. label: its text in the lanes, unless it has a band there."""
+    """An election or a fault. when: ``14 ms earlier``. label: its text in the lanes, unless it has a band there."""
 
     event: str
     what: str
@@ -139,5 +139,5 @@ def _strip_header(line: str) -> str:
 def _say_when(time: int, start: int, end: int, is_timed: bool) -> str:
     if start <= time <= end:
         return "during the call"
-    side = "before" if time < start else "after"
+    side = "earlier" if time < start else "later"
     return f"{duration(max(start - time, time - end))} {side}" if is_timed else side

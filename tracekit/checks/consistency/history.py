@@ -187,7 +187,11 @@ class History:
 
     def _pair(self, operation: Operation) -> list[str]:
         """The expected and the new value of a compare-and-set."""
-        return ["nil" if member is None else json_text(member) for member in json.loads(self.given(operation))]
+        given = self.given(operation)
+        pair = json.loads(given) if given.startswith("[") else []
+        if len(pair) != 2:
+            return ["?", "?"]
+        return ["nil" if member is None else json_text(member) for member in pair]
 
     def name(self, operation: Operation) -> str:
         """A noun phrase, such as ``c1's write of 3``."""

@@ -41,12 +41,15 @@ export function openMilestones(run, visit) {
   };
   const list = el("ul", {});
   const fill = (/** @type {string} */ wanted) => {
-    const matching = milestones.filter(({ text }) => text.includes(wanted));
+    const phrase = wanted.trim().toLowerCase();
+    const having = (/** @type {string[]} */ words) => milestones.filter(({ text }) => words.every((word) => text.toLowerCase().includes(word)));
+    const matching = having([phrase]).length ? having([phrase]) : having(phrase.split(" "));
     list.replaceChildren(...matching.slice(0, MAX_LISTED).map(drawItem));
+    if (!matching.length) list.append(el("li", { class: "muted" }, "Nothing matches."));
     if (matching.length > MAX_LISTED) list.append(el("li", {}, `and ${number(matching.length - MAX_LISTED)} more`));
   };
   const filter = el("input", {
-    placeholder: "filter: n5, partition",
+    placeholder: "filter: n5 leader, partition 2",
     "aria-label": "Filter elections and faults",
     oninput: (/** @type {any} */ input) => fill(input.target.value),
     onkeydown: (/** @type {KeyboardEvent} */ key) => {

@@ -247,9 +247,13 @@ export class Report {
   #resize() {
     const { viewport, article, picture } = /** @type {any} */ (this);
     const others = [picture, this.tabs, ...article.querySelectorAll(".head, .forks, .overview")].reduce((sum, part) => sum + part.offsetHeight, 0);
-    const room = matchMedia("(min-width: 900px)").matches ? article.clientHeight - others - 110 : 0.55 * innerHeight;
-    const least = Math.min(this.finding.steps.length ? 340 : 320, 150 + 32 * this.run.shown.length);
-    viewport.root.style.height = `${Math.min(Math.max(least, room), viewport.maxHeight)}px`;
+    const isWide = matchMedia("(min-width: 900px)").matches;
+    const inSight = isWide ? article.clientHeight - others - 30 : Infinity;
+    const withTools = isWide ? inSight - 85 : 0.55 * innerHeight;
+    const lanes = this.run.shown.length;
+    const comfortable = Math.min(this.finding.steps.length ? 340 : 320, 150 + 32 * lanes);
+    const least = Math.min(comfortable, Math.max(inSight, 130 + 28 * lanes)); // in a low window, the tools give way first
+    viewport.root.style.height = `${Math.min(Math.max(least, withTools), viewport.maxHeight)}px`;
   }
 
   /** @param {URLSearchParams} view */

@@ -27,7 +27,8 @@ export class StatePanel {
     this.root = el("div", { class: "states", role: "region", "aria-label": "State of every process", tabindex: "0" });
     this.logs = new LogView(() => this.#draw());
     this.filter = /** @type {HTMLInputElement} */ (el("input", {
-      placeholder: "key, process or item",
+      placeholder: "filter the state",
+      title: "Type a key, a process or an item that the state has no room for",
       "aria-label": "Filter the state",
       spellcheck: "false",
       oninput: () => this.#draw(),
@@ -200,7 +201,7 @@ function describeChoice(shown, total, noun) {
 /** @param {State} state @param {Table} table */
 function describeComponents({ events, components }, table) {
   const hasVectors = table.series.some(({ name }) => name === "vector");
-  return hasVectors && `Components: ${shortened(events.processes.slice(0, components).join(", "), MAX_LETTERS)}`;
+  return hasVectors && `Components: ${shortened(events.processes.slice(0, components).join(", "), MAX_LETTERS)}. Missing ones are 0.`;
 }
 
 /** @param {State} state */
