@@ -15,6 +15,28 @@ export const FAULT = 9;
 
 /** @typedef {{name: string, literal: boolean, at: (event: number) => string | null}} Field literal: its values are JSON */
 
+/** The other end of each operation, or the invocation itself if it has none. A `Map` takes too long to fill. */
+class Partners {
+  /** @param {number} events @param {ArrayLike<number>} invoked @param {ArrayLike<number>} lasts */
+  constructor(events, invoked, lasts) {
+    this.other = new Int32Array(events).fill(-1);
+    for (let k = 0; k < invoked.length; k++) {
+      this.other[invoked[k]] = invoked[k] + lasts[k];
+      this.other[invoked[k] + lasts[k]] = invoked[k];
+    }
+  }
+
+  /** @param {number} event */
+  has(event) {
+    return this.other[event] >= 0;
+  }
+
+  /** @param {number} event */
+  get(event) {
+    return this.has(event) ? this.other[event] : undefined;
+  }
+}
+
 export class Events {
   /** Each process's offset in program order, each process's events, and each event's index within its process. */
   start = new Uint32Array(0);
@@ -30,8 +52,9 @@ export class Events {
   hasMessages = new Uint8Array(0);
   /** The next message of the same send. A broadcast has several. */
   sibling = new Int32Array(0);
-  /** The other end of each operation. An invocation without a completion maps to itself. @type {Map<number, number>} */
-  partner = new Map();
+  partner = new Partners(0, [], []);
+  /** The processes that have operations. @type {Set<number>} */
+  clients = new Set();
   /** @type {Map<string, Field>} */
   fields = new Map();
   /** The descriptions that come with the page. In a large run, only some events have one. @type {Map<number, string>} */
@@ -104,10 +127,8 @@ export class Events {
     }
     const isLinked = (/** @type {number} */ event) => this.arrival[event] >= 0 || this.departure[event] >= 0;
     this.hasMessages = Uint8Array.from(this.lanes, (lane) => Number(this.sent.length > 0 && lane.some(isLinked)));
-    for (let k = 0; k < invoked.length; k++) {
-      this.partner.set(invoked[k], invoked[k] + lasts[k]);
-      if (lasts[k]) this.partner.set(invoked[k] + lasts[k], invoked[k]);
-    }
+    this.partner = new Partners(this.count, invoked, lasts);
+    for (let k = 0; k < invoked.length; k++) this.clients.add(this.process[invoked[k]]);
   }
 
   /** Unpacks the recorded fields and the descriptions. The diagram can be drawn before this finishes. */

@@ -17,7 +17,6 @@ export async function openRun(data) {
   // Faults are drawn as bands across all lanes, so the process that injects them needs no lane.
   const shown = [...events.processes.keys()].filter((p) => !events.lanes[p].length || events.kind[events.lanes[p][0]] !== FAULT);
   if (shown.every((p) => /^\d+$/.test(events.processes[p]))) shown.sort((p, q) => Number(events.processes[p]) - Number(events.processes[q]));
-  const clients = new Set([...events.partner.keys()].map((event) => events.process[event]));
   const quoted = new Map(data.quoted);
   /** The `show` command that asks about an event. @param {string} option @param {number} event */
   const command = (option, event) => {
@@ -28,7 +27,7 @@ export async function openRun(data) {
   let state;
   /** Unpacks the recorded fields and the state, once. The diagram can be drawn before that. */
   const readState = () => (state ??= events.read().then(() => openState(data.state, events)));
-  return { events, readState, state: null, milestones: null, command, shown, clients, partial: data.partial, time: data.time, inferred: data.inferred, show: data.show, faults: data.faults, theme: theme(), findings: data.findings, omitted: data.events.omitted,
+  return { events, readState, state: null, milestones: null, command, shown, clients: events.clients, partial: data.partial, time: data.time, inferred: data.inferred, show: data.show, faults: data.faults, theme: theme(), findings: data.findings, omitted: data.events.omitted,
     phases: data.phases && (await phasesOf(data.phases, events)), holdings: await Promise.all(data.holdings.map(holdingsOf)), marks,
     types: await MessageTypes.open(data.types),
     explanations: await readExplanations(data.explanations) };
