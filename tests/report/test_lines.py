@@ -126,11 +126,13 @@ def test_a_log_on_another_clock_comes_last_and_other_files_are_not_listed(tmp_pa
     assert not has_secret(page)
 
 
-@pytest.mark.parametrize("reader", ["drafted", "described", "skipped"])
+@pytest.mark.parametrize("reader", ["drafted", "described", "ignored", "skipped"])
 def test_a_secret_in_an_unused_line_needs_the_option(tmp_path: Path, reader: str) -> None:
     private = f"{stamp(120)} DEBUG connecting with password {SECRET}"
     arguments: list[str | Path] = [tmp_path / "logs/api.log", tmp_path / "logs"]
-    if reader == "described":
+    if reader == "ignored":
+        arguments += ["--line", "password {word} => ignore"]
+    if reader in ("described", "ignored"):
         write(tmp_path / "logs/api.log", [f"{stamp(1)} n1 leads term 1", private, f"{stamp(200)} n2 leads term 1"])
         arguments += ["--line", LEADS]
     elif reader == "drafted":

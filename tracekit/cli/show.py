@@ -318,13 +318,15 @@ def _serve(execution: Execution, event: str | None, option: str) -> None:
     from threading import Thread
     from urllib.parse import quote
 
+    from tracekit.analysis.causes import with_server_events
     from tracekit.analysis.whole import analyze
     from tracekit.report.html.data import Report
     from tracekit.report.html.server import ReportServer
 
     view = ""
     if event is not None:
-        name = execution.trace.event(row_of(execution, event, option))
+        drawn = with_server_events(execution, ())
+        name = drawn.trace.event(row_of(drawn, event, option))
         view = f"#run?e={quote(name, safe=':')}"
     with status("checking and drawing") as say:
         result = analyze(execution, progress=lambda name, done, total: say(f"{name}   ({done + 1} of {total})"))

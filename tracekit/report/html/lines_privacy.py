@@ -12,7 +12,9 @@ from tracekit.analysis.result import TraceSummary
 from tracekit.base.arrays import Bool
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
+from tracekit.mappings.descriptions.verbs import IGNORE
 from tracekit.report.html.axis import Numbering
+from tracekit.trace.accounts import TemplateUse
 from tracekit.trace.trace import SkipKind, having, skip_kind
 
 CHOICES = ("used", "all", "none")
@@ -48,9 +50,14 @@ def withhold_examples(summary: TraceSummary, choice: str) -> TraceSummary:
     accounts = []
     for account in summary.accounts:
         shapes = [shape if shape.fields else replace(shape, example=WITHHELD) for shape in account.shapes]
-        accounts.append(replace(account, shapes=tuple(shapes)))
+        templates = [replace(use, understood="") if _ignores(use) else use for use in account.templates]
+        accounts.append(replace(account, shapes=tuple(shapes), templates=tuple(templates)))
     skipped = [
         entry if skip_kind(entry["reason"]) is SkipKind.UNREADABLE else {**entry, "text": WITHHELD}
         for entry in summary.set_aside_first
     ]
     return replace(summary, accounts=tuple(accounts), set_aside_first=tuple(skipped))
+
+
+def _ignores(use: TemplateUse) -> bool:
+    return IGNORE in use.line.rpartition("=>")[2].lower()
