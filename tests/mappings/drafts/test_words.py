@@ -9,6 +9,7 @@ from re import _parser
 
 import pytest
 
+from tracekit.analysis.causes import wordings
 from tracekit.errors import TracekitError
 from tracekit.formats.words import WORDS
 from tracekit.mappings.drafts import message_readers, readers
@@ -16,7 +17,7 @@ from tracekit.mappings.drafts.infer import _draft_tables
 from tracekit.mappings.drafts.sentences import Sentence, tokenize
 
 MEANINGLESS = "zork"
-OF_LEFTOVERS = {"signs", "lists.talk", "lists.hearsay", "lists.changes", "stages", "lists.server_files"}
+OF_LEFTOVERS = {"signs", "lists.talk", "lists.hearsay", "lists.changes", "stages", "lists.server_files", "servers"}
 """These only judge lines and files that were not understood."""
 
 
@@ -92,3 +93,29 @@ def test_each_word_of_a_subject_keeps_clocks_from_carrying_a_pass(subject):
     for k, some in enumerate(lists):
         others = [words[-1] for words in lists[:k] + lists[k + 1 :]]
         assert not asks([MEANINGLESS, *others]) and [word for word in some if not asks([word, *others])] == []
+
+
+WRITE = f"key={wordings.KEY} value={wordings.VALUE}"
+SERVER_PROBES = {
+    "applies": (f"~ {WRITE}", wordings.Effect.APPLIES),
+    "stores": (f"~ {WRITE}", wordings.Effect.STORES),
+    "tentative": (f"applied {WRITE} ~", wordings.Effect.UNCLEAR),
+    "loses": ("~", wordings.Effect.UNCLEAR),
+    "restarts": ("~", wordings.OUTAGE),
+    "outage": ("~", wordings.OUTAGE),
+    "leadership": ("~", wordings.LEADERSHIP),
+    "network": ("~", wordings.NETWORK),
+}
+
+
+@pytest.mark.parametrize("name", WORDS["servers"])
+def test_each_word_of_a_servers_log_has_its_effect_in_a_report(name):
+    text, wanted = SERVER_PROBES[name]
+
+    def has_effect(word):
+        message = text.replace("~", word.replace("_", " "))
+        return wanted in (wordings.read_effect(message, ()), wordings.read_topic(message))
+
+    words = [word for entry in WORDS["servers"][name].split() for word in spellings(_parser.parse(entry))]
+    assert not has_effect(MEANINGLESS)
+    assert [word for word in words if not has_effect(word)] == []
