@@ -149,3 +149,14 @@ def test_a_number_in_place_of_a_list_still_gives_a_report(tmp_path, sample, fiel
     pq.write_table(table.drop_columns(field).append_column(field, numbers), tmp_path / "run.parquet")
     result = tracekit.analyze(tmp_path / "run.parquet")
     assert result.verdict.upper() in render_report(result, result.require_execution())
+
+
+def test_a_recorded_balance_is_unknown_after_a_transfer_without_an_amount():
+    execution = run(
+        "snapshot",
+        ("a", "init", {"balance": 10}),
+        ("a", "marker", {"kind": "send", "message": 1, "peer": "b"}),
+        ("a", "bank.transfer", {"kind": "send", "message": 2, "peer": "b"}),
+        ("a", "bank.transfer", {"kind": "send", "message": 3, "peer": "b", "balance": 4}),
+    )
+    assert [row_of(execution, f"a:{seq}", "a")["balance"] for seq in range(4)] == ["10", "10", "?", "4"]

@@ -142,7 +142,9 @@ EVIDENCE: Evidence = {
     "snapshot.consistent": ("record",),
 }
 
-STATE = State("Balances and channels", (Variable("balance", latest("snapshot.balance")),))
+TRANSFERS = "snapshot.transfers"
+"""Not recorded, but derived for display: a number that changes at each of a process's application messages."""
+STATE = State("Balances and channels", (Variable("balance", latest("snapshot.balance"), within=TRANSFERS),))
 
 VOCABULARY = Vocabulary(
     domain="snapshot",

@@ -14,6 +14,7 @@ from tracekit.trace.columns import AnyColumn, Column, from_arrow
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, having
 from tracekit.vocabulary.lock import LEASE_END
+from tracekit.vocabulary.snapshot import TRANSFERS
 
 BALANCE = "snapshot.balance"
 AMOUNT = "snapshot.value"
@@ -25,6 +26,8 @@ def with_derived_fields(execution: Execution) -> Trace:
     derived: dict[str, AnyColumn | None] = {}
     if AMOUNT in trace:
         derived[BALANCE] = _derive_balances(execution)
+    if BALANCE in trace:
+        derived[TRANSFERS] = _count_transfers(execution)
     if stored := trace.get("replica.key"):  # Replicas and their clients share the keys.
         derived["key"] = _fill_absent(trace.get("key"), stored.to_arrow().cast(pa.string()))
     if any(name.startswith("lock.") for name in trace.names):
@@ -90,15 +93,28 @@ def _derive_balances(execution: Execution) -> Column | None:
     return Column(balance, is_known[trace.process])
 
 
+def _is_transfer(trace: Trace) -> Bool:
+    """Which events send or receive a message of the application, and not of the snapshot algorithm."""
+    is_control = trace.named(*(name for name in trace.names if name.startswith("snapshot.")))
+    return trace.is_kind(Kind.SEND, Kind.RECEIVE) & ~is_control
+
+
+def _count_transfers(execution: Execution) -> Column:
+    rows = execution.program_order.rows
+    counts = np.empty(len(rows), np.int64)
+    counts[rows] = np.cumsum(_is_transfer(execution.trace)[rows])
+    return Column(counts)
+
+
 def _find_transfers(execution: Execution) -> Int64 | None:
     """What each event adds to its process's balance, or None if the run does not show that."""
     trace = execution.trace
     amount, has_amount = _read_numbers(trace, AMOUNT)
     send = execution.messages.send_of
     source = np.where(~has_amount & (send >= 0), send, np.arange(len(trace)))
-    is_control = trace.named(*(name for name in trace.names if name.startswith("snapshot.")))
-    sends = trace.is_kind(Kind.SEND) & ~is_control
-    receives = trace.is_kind(Kind.RECEIVE) & ~is_control
+    is_transfer = _is_transfer(trace)
+    sends = trace.is_kind(Kind.SEND) & is_transfer
+    receives = trace.is_kind(Kind.RECEIVE) & is_transfer
     if not (sends.any() and receives.any() and has_amount[source][sends | receives].all()):
         return None
     return np.select([receives, sends], [amount[source], -amount], 0)
