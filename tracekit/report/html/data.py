@@ -90,7 +90,7 @@ class Report:
 
     @cached_property
     def drawn(self) -> Execution:
-        """The run together with the servers' log lines that causes rest on. No check has seen those."""
+        """The run together with what the servers' searched logs show. No check has seen that."""
         return with_server_events(self.execution, self.checks)
 
     @cached_property

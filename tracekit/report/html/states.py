@@ -49,8 +49,7 @@ class _Packer:
         self.place[program] = np.cumsum(on_page) - on_page  # The page has every process's last event.
 
     def pack_table(self, table: StateTable) -> Packed | None:
-        assigned = (*table.series, table.logs.last) if table.logs else table.series
-        keys = unique(np.concatenate([[ALL_KEYS], *(series.keys for series in assigned)]))[1:]
+        keys = unique(np.concatenate([[ALL_KEYS], *(series.keys for series in table.assigned)]))[1:]
         names = self._admit(table.title, pack_cells(table.keys.names, keys))
         if names is None:
             return None

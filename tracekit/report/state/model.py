@@ -129,6 +129,11 @@ class StateTable:
     is_background: bool
 
     @property
+    def assigned(self) -> tuple[Series, ...]:
+        """The variables, and the logs if there are any."""
+        return (*self.series, self.logs.last) if self.logs else self.series
+
+    @property
     def shown_keys(self) -> int:
         """How many keys are shown at once."""
         if self.logs:

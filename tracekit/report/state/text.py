@@ -128,8 +128,7 @@ def _format_table(
 
 def _rank_keys(table: StateTable, now: GlobalState, row: int) -> list[int]:
     """The keys that are ever assigned: the event's own, and then those that changed last."""
-    assigned = (*table.series, table.logs.last) if table.logs else table.series
-    rows = np.concatenate([now.position[:0], *(series.rows[series.keys != ALL_KEYS] for series in assigned)])
+    rows = np.concatenate([now.position[:0], *(series.rows[series.keys != ALL_KEYS] for series in table.assigned)])
     keys = now.sort_by_recency(table.keys.of_row[rows], rows)
     return sorted(keys, key=lambda key: key != table.keys.of_row[row])
 
