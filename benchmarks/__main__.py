@@ -55,7 +55,8 @@ PEERS = {
     "GO_ELLE": "edn",
 }  # fmt: skip
 """The format that each peer reads. Porcupine needs its own only in place of Parquet."""
-PARQUET, LATER_RUN = "Parquet", "later run"
+PARQUET = "Parquet"
+LATER_RUN = "later run"
 SAMPLE = str(ROOT / "sample_traces" / "raft-figure8.parquet")
 
 
@@ -78,7 +79,8 @@ class Line:
         return int("-broken" in self.recording or self.recording == SAMPLE)
 
 
-LINEAR, CAUSAL = "--check consistency.linearizable", "--check consistency.causal-convergence"
+LINEAR = "--check consistency.linearizable"
+CAUSAL = "--check consistency.causal-convergence"
 SERIALIZABLE = "--expect strong-session-serializable"
 LINES = (
     Line("register, 1000 keys", "register-1000.parquet", LINEAR, "PORCUPINE"),
@@ -152,7 +154,8 @@ def arguments(line: Line, path: str) -> list[str]:
 
 def other_command(line: Line, folder: Path) -> tuple[str, list[str], int]:
     """The name of the second process, its command (empty if the peer is not set), and the exit code it must have."""
-    path, workload = recording(line.recording, folder), line.recording.partition(".")[0]
+    path = recording(line.recording, folder)
+    workload = line.recording.partition(".")[0]
     if before := os.environ.get("BEFORE"):
         return "BEFORE", [*shlex.split(before), *arguments(line, path)], line.exit_code
     if scale := os.environ.get("SCALE"):
@@ -204,7 +207,8 @@ def main() -> None:
     """Prints the table."""
     if len(sys.argv) < 2:
         raise SystemExit(__doc__)
-    folder, words = Path(sys.argv[1]).absolute(), sys.argv[2:]
+    folder = Path(sys.argv[1]).absolute()
+    words = sys.argv[2:]
     folder.mkdir(parents=True, exist_ok=True)
     cost = "    wall      CPU   memory"
     print(f"{describe_machine()}\n{'1M operations or events':<33} {cost}   {'beside':<10} {cost}  ratios")

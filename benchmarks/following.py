@@ -23,8 +23,10 @@ from benchmarks.recordings import record
 from tracekit.analysis.parts.splits import parquet_splits
 from tracekit.exports.jsonl import write
 
-RECORDING, PLANTED = "raft-large-broken.parquet", b'"planted"'
-BLOCK, PIECE_ROWS = 1 << 18, 250_000
+RECORDING = "raft-large-broken.parquet"
+PLANTED = b'"planted"'
+BLOCK = 1 << 18
+PIECE_ROWS = 250_000
 
 
 def as_json_lines(source: Path) -> Path:
@@ -32,7 +34,8 @@ def as_json_lines(source: Path) -> Path:
     target = source.with_suffix(".jsonl")
     if target.exists():
         return target
-    piece_file, partial = target.with_suffix(".piece"), target.with_suffix(".partial")
+    piece_file = target.with_suffix(".piece")
+    partial = target.with_suffix(".partial")
     with partial.open("wb") as file:
         for piece in (piece for split in parquet_splits(source, PIECE_ROWS) for piece in split.pieces()):
             write(piece, piece_file)
@@ -46,14 +49,18 @@ def as_json_lines(source: Path) -> Path:
 
 def append(source: Path, log: Path, rate: float, times: Connection) -> None:
     """Copies lines at a rate, or with 0 at once. Blocks end in the middle of a line, as a buffered writer's do."""
-    started, lines, before, planted = time.monotonic(), 0, b"", None
+    started = time.monotonic()
+    lines = 0
+    before = b""
+    planted = None
     with source.open("rb") as reader, log.open("ab", buffering=0) as writer:
         while block := reader.read(BLOCK):
             time.sleep(max(0.0, started + lines / rate - time.monotonic()) if rate else 0)
             if planted is None and PLANTED in before + block:
                 planted = time.monotonic()
             writer.write(block)
-            lines, before = lines + (block.count(b"\n") if rate else 0), block[-len(PLANTED) :]
+            lines = lines + (block.count(b"\n") if rate else 0)
+            before = block[-len(PLANTED) :]
     times.send(planted)
 
 
@@ -67,7 +74,8 @@ def watch_memory(process: int, samples: list[tuple[float, float]], done: threadi
 def measure(source: Path, rate: float, options: list[str]) -> str:
     """Follows the log once, and describes what that took."""
     with tempfile.TemporaryDirectory(dir=source.parent) as folder:
-        log, state = Path(folder, "raft.jsonl"), Path(folder, "state")
+        log = Path(folder, "raft.jsonl")
+        state = Path(folder, "state")
         command = [sys.executable, "-m", "tracekit", "analyze", "--follow", str(log), "--state", str(state)]
         pipe = subprocess.PIPE
         with subprocess.Popen([*command, "--format", "jsonl", *options], stdout=pipe, stderr=pipe) as follower:
@@ -76,7 +84,8 @@ def measure(source: Path, rate: float, options: list[str]) -> str:
             threading.Thread(target=follower.stderr.read, daemon=True).start()
             times, sender = multiprocessing.Pipe()
             writer = multiprocessing.get_context("spawn").Process(target=append, args=(source, log, rate, sender))
-            samples, done = list[tuple[float, float]](), threading.Event()
+            samples: list[tuple[float, float]] = []
+            done = threading.Event()
             watcher = threading.Thread(target=watch_memory, args=(follower.pid, samples, done))
             writer.start()
             while not log.exists():
@@ -88,7 +97,8 @@ def measure(source: Path, rate: float, options: list[str]) -> str:
             watcher.join()
             used = os.wait4(follower.pid, 0)[2]
             writer.join()
-    ended, result = printed[-1][0], json.loads(printed[-1][1])
+    ended = printed[-1][0]
+    result = json.loads(printed[-1][1])
     found = next((at for at, line in printed[:-1] if b"planted" in line), None)
     figures = describe(result, ended - started, used.ru_utime + used.ru_stime, [(t - started, mb) for t, mb in samples])
     if (planted := times.recv()) is None:

@@ -45,9 +45,12 @@ def measure(path: Path, options: str) -> tuple[Cost, dict[str, Any]]:
     """Runs one analysis. Raises ChildProcessError unless it finds the planted violation, or else passes."""
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
     with tempfile.TemporaryFile() as output:
-        began, peak, command = time.perf_counter(), 0, [*TRACEKIT, str(path), *shlex.split(options)]
+        began = time.perf_counter()
+        peak = 0
+        command = [*TRACEKIT, str(path), *shlex.split(options)]
         process = subprocess.Popen(command, stdout=output, stderr=subprocess.DEVNULL, env=environment, cwd=ROOT)
-        watched, family = psutil.Process(process.pid), []
+        watched = psutil.Process(process.pid)
+        family = []
         for sample in range(sys.maxsize):
             ended, status, used = os.wait4(process.pid, os.WNOHANG)
             if ended:
@@ -56,7 +59,8 @@ def measure(path: Path, options: str) -> tuple[Cost, dict[str, Any]]:
                 family = family if sample % 25 else [watched, *watched.children(recursive=True)]
                 peak = max(peak, sum(member.memory_info().rss for member in family))
             time.sleep(0.02)
-        process.returncode, took = os.waitstatus_to_exitcode(status), time.perf_counter() - began
+        process.returncode = os.waitstatus_to_exitcode(status)
+        took = time.perf_counter() - began
         if process.returncode != int("-broken" in path.name):
             raise ChildProcessError(f"{shlex.join(command)} ended with {process.returncode}")
         output.seek(0)
@@ -83,7 +87,8 @@ def main() -> None:
     """Prints the wall time, processor time and memory of each line."""
     if len(sys.argv) < 2:
         sys.exit(__doc__)
-    folder, words = Path(sys.argv[1]).absolute(), sys.argv[2:] or [""]
+    folder = Path(sys.argv[1]).absolute()
+    words = sys.argv[2:] or [""]
     folder.mkdir(parents=True, exist_ok=True)
     for work, name, options in (line for line in ALONE if any(word in line[0] for word in words)):
         cost, result = measure(recording(name, folder), options)

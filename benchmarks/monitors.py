@@ -44,7 +44,8 @@ def main() -> None:
         for title, specification in variants(runpy.run_path(str(EXAMPLES / file))[name], trace).items():
             started = time.process_time()
             (result,) = analyze(trace, checks="monitor", monitors=specification).checks
-            seconds, actions = time.process_time() - started, result.examined["events"]
+            seconds = time.process_time() - started
+            actions = result.examined["events"]
             print(f"{protocol}, {title}: {len(trace):,} events, {actions:,} actions, {result.verdict}, {seconds:.1f} s")
 
 

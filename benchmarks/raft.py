@@ -31,7 +31,9 @@ class Spool(Recording):
 
     def __init__(self, folder: Path, run: Run, rows: int) -> None:
         super().__init__()
-        self.folder, self.run, self.rows = folder, run, rows
+        self.folder = folder
+        self.run = run
+        self.rows = rows
         self.files: list[Path] = []
         self.written: Counter[str] = Counter()
 

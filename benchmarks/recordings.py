@@ -41,7 +41,8 @@ def _complete(table: pa.Table, processes: list[str] | None) -> pa.Table:
 
 def crowd(path: Path, n: int, processes: int) -> None:
     """Messages among very many processes, as with one process per request. There are no clocks."""
-    draw, messages = np.random.default_rng(1), np.arange(n // 2)
+    draw = np.random.default_rng(1)
+    messages = np.arange(n // 2)
     sender = draw.integers(0, processes, n // 2)
     receiver = (sender + draw.integers(1, processes, n // 2)) % processes
     names = [f"p{i}" for i in range(processes)]
@@ -63,12 +64,15 @@ def _exchange(draws: Any, first: int, broken: int, events: Any, vectors: Any, no
     """
     wide = len(now)
     for i in range(len(draws)):
-        process, peer, chance = draws[i, 0], draws[i, 1], draws[i, 2]
+        process = draws[i, 0]
+        peer = draws[i, 1]
+        chance = draws[i, 2]
         events[MESSAGE, i] = -1
         if chance < 3 and size[process] > 0:
             size[process] -= 1
             sent = process * QUEUE + size[process]
-            events[KIND, i], events[MESSAGE, i] = 2, waiting[sent, wide + 1]
+            events[KIND, i] = 2
+            events[MESSAGE, i] = waiting[sent, wide + 1]
             for other in range(wide + 1):
                 if 0 <= broken <= first + i and other < wide and waiting[sent, other] > now[process, other]:
                     broken = -1
@@ -80,7 +84,8 @@ def _exchange(draws: Any, first: int, broken: int, events: Any, vectors: Any, no
         for other in range(wide):
             vectors[i, other] = now[process, other]
         if chance >= 7:
-            events[KIND, i], events[MESSAGE, i] = 1, first + i
+            events[KIND, i] = 1
+            events[MESSAGE, i] = first + i
             if size[peer] < QUEUE:
                 for other in range(wide + 1):
                     waiting[peer * QUEUE + size[peer], other] = now[process, other]
@@ -101,15 +106,19 @@ def clocks(path: Path, n: int, processes: int, broken: bool = False) -> None:
     """
     from tracekit.kernels.engine import Kernels
 
-    draw, names, bug = np.random.default_rng(1), [f"n{i}" for i in range(processes)], n * 9 // 10 if broken else -1
+    draw = np.random.default_rng(1)
+    names = [f"n{i}" for i in range(processes)]
+    bug = n * 9 // 10 if broken else -1
     shapes = ((processes, processes + 1), (processes,), (processes * QUEUE, processes + 2))
-    state, exchange = [np.zeros(shape, np.int64) for shape in shapes], Kernels(sys.modules[__name__], n)._exchange
+    state = [np.zeros(shape, np.int64) for shape in shapes]
+    exchange = Kernels(sys.modules[__name__], n)._exchange
     with ExitStack() as stack:
         writer = None
         for first in range(0, n, ROW_GROUP):
             rows = min(ROW_GROUP, n - first)
             draws = draw.integers(0, (processes, processes, 10), (rows, 3), np.int32)
-            events, vectors = np.zeros((3, rows), np.int64), np.zeros((rows, processes), np.int64)
+            events = np.zeros((3, rows), np.int64)
+            vectors = np.zeros((rows, processes), np.int64)
             bug = int(exchange(draws, first, bug, events, vectors, *state))
             offsets = pa.array(np.arange(rows + 1, dtype=np.int32) * processes)
             columns = {
@@ -138,7 +147,8 @@ def lines(path: Path, n: int, make: Callable[[int], Iterator[str]]) -> None:
 
 def shiviz(n: int) -> Iterator[str]:
     """Ten hosts, where three in ten events are receives. As in real logs, every event has its own text."""
-    rng, now = random.Random(1), [[0] * 10 for _ in range(10)]
+    rng = random.Random(1)
+    now = [[0] * 10 for _ in range(10)]
     for i in range(n):
         host = rng.randrange(10)
         if rng.random() < 0.3:
@@ -170,7 +180,8 @@ def otlp(n: int) -> Iterator[str]:
         spans: dict[str, list[object]] = {service: [] for service, _ in hops}
         for request in range(first, min(first + 100, n // 5)):
             ids = ["", *(f"{(5 * request + k) * 0x9E3779B97F4A7C15 % 2**64:016x}" for k in range(1, 6))]
-            start, took = 17 * 10**17 + request * 10**6, (10 + request * 7 % 31) * 10**6
+            start = 17 * 10**17 + request * 10**6
+            took = (10 + request * 7 % 31) * 10**6
             for depth, (service, kind) in enumerate(hops):
                 spans[service].append({
                     "traceId": ids[1] + ids[2], "spanId": ids[depth + 1], "parentSpanId": ids[depth],

@@ -20,17 +20,21 @@ STRETCH = 500_000
 
 def long_history(path: Path, calls: int, keys: int = 1000, clients: int = 10, stale: bool = False) -> None:
     """Writes linearizable registers with distinct values. If `stale`, one read near the end returns an old value."""
-    random, stored, now = np.random.default_rng(1), np.full(keys, NOTHING), 0
+    random = np.random.default_rng(1)
+    stored = np.full(keys, NOTHING)
+    now = 0
     with ExitStack() as stack:
         writer = None
         for first in range(0, calls, STRETCH):
             size = min(STRETCH, calls - first)
             schedule = Schedule.draw(random, size, clients)
             schedule = replace(schedule, start=schedule.start + now, end=schedule.end + now)
-            key, writes = random.integers(0, keys, size), random.random(size) < 0.5
+            key = random.integers(0, keys, size)
+            writes = random.random(size) < 0.5
             value = latest_writes(key, writes, first + random.permutation(size) + 1)
             value = np.where(value == NOTHING, stored[key], value)
-            stored[key], now = value, int(schedule.end.max()) + 1
+            stored[key] = value
+            now = int(schedule.end.max()) + 1
             if stale and first + size == calls:
                 make_stale(schedule, key, writes, value)
             table = pa.table(

@@ -108,7 +108,8 @@ def main() -> None:
     """Prints a table for each trace."""
     if len(sys.argv) < 2:
         raise SystemExit(__doc__)
-    folder, traces = Path(sys.argv[1]).absolute(), [Path(name) for name in sys.argv[2:]]
+    folder = Path(sys.argv[1]).absolute()
+    traces = [Path(name) for name in sys.argv[2:]]
     folder.mkdir(parents=True, exist_ok=True)
     for name in () if traces else LIMITS:
         traces.append(folder / name)

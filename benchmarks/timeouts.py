@@ -20,8 +20,9 @@ from benchmarks.workloads.timeouts import RegisterTest
 
 LIMITED = ["sh", "-c", 'ulimit -t 10; exec "$@"', "sh"]
 DECIDED = (0, 1)
-ALLOWED_S, ALLOWED_RATIO = 0.2, 2
-"""Beyond its start-up, tracekit should take at most this long, or this many times as long as Porcupine."""
+# Beyond its start-up, tracekit should take at most this long, or this many times as long as Porcupine.
+ALLOWED_S = 0.2
+ALLOWED_RATIO = 2
 
 
 @dataclass(frozen=True)
@@ -42,7 +43,8 @@ class Trial:
 
 def run_trial(seed: int, folder: Path, porcupine: list[str]) -> Trial:
     """Runs both programs. Start-up is measured next to each run, on ten calls, because a machine's speed drifts."""
-    path, too_hard = folder / f"{seed}.edn", folder / f"{seed}.too-hard-for-porcupine"
+    path = folder / f"{seed}.edn"
+    too_hard = folder / f"{seed}.too-hard-for-porcupine"
     RegisterTest.draw(seed).edn(path)
     _, start_up = launch([*TRACEKIT, "analyze", str(folder / "tiny.edn")], folder)
     ours, cost = launch([*TRACEKIT, "analyze", str(path)], folder)

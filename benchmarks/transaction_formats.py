@@ -11,7 +11,8 @@ from tests.formats.sessions import FILES, Session, Step, write
 from tracekit.inputs.reading import read_trace
 from tracekit.registry import formats
 
-OPERATIONS, SESSIONS = 1_000_000, 10
+OPERATIONS = 1_000_000
+SESSIONS = 10
 
 
 def main() -> None:

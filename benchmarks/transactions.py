@@ -48,14 +48,16 @@ class Workload:
 
     def events(self) -> Iterator[dict[str, Any]]:
         """Yields the events in commit order. `index` is the time."""
-        random, store = Random(self.seed), _Store(self)
+        random = Random(self.seed)
+        store = _Store(self)
         pace = [random.randint(1000, 3000) for _ in range(self.sessions)]
         running = [(session + 1, 0, session) for session in range(self.sessions)]
         for _ in range(self.txns):
             commit, began, session = heapq.heappop(running)
             snapshot = max(began - random.randint(0, self.lag), 0) if self.snapshots else commit
             steps, committed = store.run(random, snapshot, commit)
-            ended, event = commit + random.randint(1, pace[session]), {"process": f"c{session}", "f": "txn"}
+            ended = commit + random.randint(1, pace[session])
+            event = {"process": f"c{session}", "f": "txn"}
             if self.timed:
                 yield event | {"kind": "invoke", "index": began * self.sessions + session, "txn": None}
             yield event | {
@@ -70,11 +72,15 @@ class _Store:
     """Keeps all versions. Of two transactions that write the same key, the first committer wins."""
 
     def __init__(self, workload: Workload) -> None:
-        self.workload, self.values, self.keys = workload, count(1), list(range(workload.keys))
+        self.workload = workload
+        self.values = count(1)
+        self.keys = list(range(workload.keys))
         self.versions: dict[int, list[tuple[int, str]]] = defaultdict(lambda: [(-1, "null")])
 
     def run(self, random: Random, snapshot: int, commit: int) -> tuple[list[dict[str, Any]], bool]:
-        steps, own, lists = [], dict[int, str](), self.workload.lists
+        steps = []
+        own: dict[int, str] = {}
+        lists = self.workload.lists
         for _ in range(self.workload.steps):
             slot = int(random.random() ** self.workload.hot * len(self.keys))
             self.keys[slot] += len(self.keys) * (lists and len(self.versions[self.keys[slot]]) > APPENDS)

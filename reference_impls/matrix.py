@@ -48,7 +48,8 @@ def _row(protocol: Protocol, mutant: Mutant | None, seeds: int, operations: int)
     first = None
     for seed in count():
         name = mutant.name if mutant else None
-        nodes, network = protocol.default_nodes, protocol.networks[0]
+        nodes = protocol.default_nodes
+        network = protocol.networks[0]
         simulation = Simulation(nodes, seed, network, mutant=name, operations=operations)
         violations = judge(protocol.name, simulation)[2]
         violated.update(violations)

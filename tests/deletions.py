@@ -35,7 +35,8 @@ def correct_run(protocol: str, seed: int, nodes: int, operations: int = 12) -> T
 
 def parts(trace: Trace, kinds: bool) -> dict[Part, list[int]]:
     """Rows by (process, name), or by (process, name, kind); faults are of no process."""
-    name, found = trace.get("name"), defaultdict(list)
+    name = trace.get("name")
+    found = defaultdict(list)
     assert name is not None
     for row in np.flatnonzero(trace.kind != Kind.FAULT).tolist():
         part: Part = (trace.processes[trace.process[row]], str(name.at(row)))

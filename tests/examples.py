@@ -33,7 +33,8 @@ KINDS = {kind.label for kind in Kind}
 
 def recording(text: str, complete: bool = True) -> Trace:
     """The trace that a text describes; processes in the order in which they appear."""
-    run, rows = Run(), []
+    run = Run()
+    rows = []
     for line in filter(None, map(str.strip, text.splitlines())):
         if line.startswith("--"):
             continue

@@ -97,7 +97,8 @@ def check_commands() -> None:
 def main() -> None:
     with tempfile.TemporaryDirectory() as scratch:
         for name, source in (("wheel", build_wheel(Path(scratch))), ("git", f"git+{ROOT.resolve().as_uri()}")):
-            environment, folder = Path(scratch, name), Path(scratch, f"{name}-work")
+            environment = Path(scratch, name)
+            folder = Path(scratch, f"{name}-work")
             folder.mkdir()
             venv.create(environment, with_pip=True)
             subprocess.run([environment / "bin/pip", "install", "-q", source], cwd=folder, check=True)

@@ -43,7 +43,8 @@ def test_every_keyword_is_described() -> None:
 def linearizable(history: list[Operation]) -> bool:
     """By the definition. An unanswered write that never took effect is one that comes last."""
     for order in permutations(op for op in history if op.f == "put" or op.end is not None):
-        state, legal = None, True
+        state = None
+        legal = True
         for op in order:
             state = op.value if op.f == "put" else state
             legal &= op.value == state
@@ -64,9 +65,11 @@ CLOCKS = [
 
 @pytest.mark.slow
 def test_histories_in_every_form_against_the_definition() -> None:
-    draw, seen = random.Random(1), set()
+    draw = random.Random(1)
+    seen = set()
     for clock in CLOCKS * 5:
-        values, history = draw.choice([(1, 2), ("1", "null"), (b"\xff", b"a"), ([1], [1, 2]), (0.5, 1.0)]), []
+        values = draw.choice([(1, 2), ("1", "null"), (b"\xff", b"a"), ([1], [1, 2]), (0.5, 1.0)])
+        history = []
         for client, f in enumerate(["get", "put", "put", "get"]):
             start = draw.randrange(6)
             end = None if client and draw.random() < 0.2 else clock(start + draw.randrange(3))

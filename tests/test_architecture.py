@@ -62,7 +62,8 @@ def sibling_imports(for_types: bool = False) -> dict[str, dict[str, set[str]]]:
     graphs: dict[str, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
     for module, path in MODULES.items():
         for name in {name for _, name in imports_of(path, for_types) if name in MODULES and name != module}:
-            importer, imported = [*module.split("."), "__init__"], [*name.split("."), "__init__"]
+            importer = [*module.split("."), "__init__"]
+            imported = [*name.split("."), "__init__"]
             depth = next(k for k, parts in enumerate(zip(importer, imported, strict=False)) if parts[0] != parts[1])
             graphs[".".join(importer[:depth])][importer[depth]].add(imported[depth])
     return graphs

@@ -194,7 +194,8 @@ def test_the_clients_of_a_real_etcd() -> None:
 
 def counts(trace: Trace) -> dict[str, int]:
     """What the second manifest counts, under its own words."""
-    starts, txn = int(trace.named("span.start").sum()), trace.columns.get("txn")
+    starts = int(trace.named("span.start").sum())
+    txn = trace.columns.get("txn")
     records = sum(account.total for account in trace.accounts)
     watches = int(trace.named("watch.create").sum())
     return {
@@ -207,7 +208,8 @@ def counts(trace: Trace) -> dict[str, int]:
 
 @pytest.mark.parametrize("entry", manifest(WANTED), ids=ids)
 def test_files_of_real_programs_need_no_options(entry: dict[str, str]) -> None:
-    path, expected = corpus(entry["path"], WANTED), entry["expected"]
+    path = corpus(entry["path"], WANTED)
+    expected = entry["expected"]
     (trace,) = read_traces(path)
     assert {account.reader for account in trace.accounts} == {entry["format"]}
     assert not any(account.shapes for account in trace.accounts)

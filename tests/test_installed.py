@@ -16,7 +16,8 @@ pytestmark = pytest.mark.slow
 
 
 def test_the_wheel_runs_the_main_job_the_samples_and_the_pages(tmp_path: Path) -> None:
-    environment, folder = tmp_path / "environment", tmp_path / "work"
+    environment = tmp_path / "environment"
+    folder = tmp_path / "work"
     folder.mkdir()
     venv.create(environment)
     wheel = build_wheel(tmp_path, "--no-build-isolation")

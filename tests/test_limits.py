@@ -88,7 +88,8 @@ def repeated(pack: Callable[[bytes], bytes], size: int, byte: bytes = b"x", step
     return pack(byte * step) * (size // step) + pack(byte * (size % step))
 
 
-STALE, FRESH = jsonl(events(stale=True)), jsonl(events(stale=False))
+STALE = jsonl(events(stale=True))
+FRESH = jsonl(events(stale=False))
 LATE_READ = [
     {"process": "c", "kind": "invoke", "f": "read", "key": "x", "time_ns": 8000},
     {"process": "c", "kind": "ok", "f": "read", "key": "x", "time_ns": 9000, "value": 1},
@@ -135,7 +136,8 @@ class TestExpansion:
             archive.addfile(member, io.BytesIO(bytes(MB)))
             for number in range(SMALL // MB):
                 link = tarfile.TarInfo(f"log{number}")
-                link.type, link.linkname = tarfile.LNKTYPE, "log"
+                link.type = tarfile.LNKTYPE
+                link.linkname = "log"
                 archive.addfile(link)
         assert_refused(capped("analyze logs.tar.xz"), "TK117", "compression ratio")
 
@@ -358,7 +360,8 @@ class TestNesting:
 
     @pytest.mark.slow
     def test_predicates_and_regular_expressions(self) -> None:
-        deep, long = "not " * (predicates.MAX_DEPTH + 1) + "x", "x" * (predicates.MAX_LENGTH + 1)
+        deep = "not " * (predicates.MAX_DEPTH + 1) + "x"
+        long = "x" * (predicates.MAX_LENGTH + 1)
         pattern = "(?P<p>" + "x" * (expressions.MAX_LENGTH - 6) + ")"
         save({"run.jsonl": STALE, "deep.toml": f'never = "{deep}"', "long.toml": f'never = "{long}"'})
         save({"m.toml": f'[text]\npattern = "{pattern}"\n[event]\nprocess = "p"\nkind = "p"\n'})

@@ -21,7 +21,8 @@ from tracekit.inputs.paths import relative
 from tracekit.trace.recorder import Recorder
 
 ROOT = Path(__file__).parents[1]
-CLIENT, KEY = "клиент", "鍵é"
+CLIENT = "клиент"
+KEY = "鍵é"
 
 WITHOUT_UNIX = """
 import asyncio, mmap, os, signal, sys  # On Linux, asyncio itself needs these names.

@@ -48,7 +48,8 @@ class TestManyProcesses:
         execution = Execution(replace(trace, columns={**trace.columns, "time_ns": Column(np.arange(len(trace)))}))
         tracemalloc.start()
         try:
-            result, order = analyze(execution.trace), execution.happens_before
+            result = analyze(execution.trace)
+            order = execution.happens_before
             assert result and not any(check.verdict is Verdict.UNKNOWN for check in result.checks)
             assert messages(execution) and len(order.past(len(trace) - 1)) and len(order.future(0))
             beside = order.concurrent(20_000, np.arange(len(trace))).sum()
@@ -65,7 +66,8 @@ class TestManyProcesses:
         assert Execution(builder.build()).messages.send_of.tolist() == [-1, 0]
 
     def test_sessions_times_events_beyond_32_bits_keep_their_order(self, tmp_path: Path) -> None:
-        history, ticks = registers(40_000, keys=1000), 2 * np.arange(40_000)
+        history = registers(40_000, keys=1000)
+        ticks = 2 * np.arange(40_000)
         schedule = Schedule(np.random.default_rng(1).integers(0, 30_000, 40_000), ticks, ticks + 1)
         replace(history, schedule=schedule).parquet(tmp_path / "run.parquet")
         chains = chains_of(Execution(read_trace(tmp_path / "run.parquet")))
@@ -73,7 +75,8 @@ class TestManyProcesses:
 
     @given(st.lists(st.sampled_from(["h", "g", None, 1, 5]), min_size=1, max_size=5), st.sampled_from([None, 3]))
     def test_bounds_on_skew_against_all_pairs(self, said: list[Any], common: int | None) -> None:
-        names, every = tuple("abcde"[: len(said)]), np.arange(len(said))
+        names = tuple("abcde"[: len(said)])
+        every = np.arange(len(said))
         clocks = {name: s if isinstance(s, str) else {"skew_ns": s} for name, s in zip(names, said, strict=True) if s}
         run = Run(clocks=clocks, bounds={"skew_ns": common} if common else {})
         skew = Skew.declared(TraceBuilder(names, run).build())

@@ -66,7 +66,8 @@ def test_every_check_is_violated_by_some_sample_or_is_never_required() -> None:
 @pytest.mark.slow
 def test_generating_leaves_equal_tables_alone(tmp_path: Path) -> None:
     copy = Path(shutil.copytree(FOLDER, tmp_path / FOLDER.name))
-    other_bytes, stale = copy / "raft-healthy.parquet", copy / "dht.parquet"
+    other_bytes = copy / "raft-healthy.parquet"
+    stale = copy / "dht.parquet"
     pq.write_table(to_table(read_parquet(other_bytes)), other_bytes, compression="none")
     kept = other_bytes.read_bytes()
     shutil.copy(other_bytes, stale)

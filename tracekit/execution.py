@@ -178,14 +178,16 @@ class Execution:
         self.options = options or Options()
         self.excerpt = mark_of(trace)
         if self.excerpt is not None:
-            trace, self.options = self.excerpt.applied(trace), _with_options_of(self.excerpt, self.options)
+            trace = self.excerpt.applied(trace)
+            self.options = _with_options_of(self.excerpt, self.options)
         model = self.options.model or trace.run.model
         named = model if isinstance(model, str) else ""
         trace = recorded = settle_values(drop_empty_columns(trace), model)
         if not (self.options.monitors or self.options.never or self.options.inevitable):  # these may name calls
             trace = fold_call_names(trace, model)
         self.spellings = recorded_spellings(recorded, trace)
-        self.trace, self.workload = restate_workload(trace, named), workload_named(named)
+        self.trace = restate_workload(trace, named)
+        self.workload = workload_named(named)
         self.deferred: Bool | None = None
         self._derived: dict[Callable[..., Any], Any] = {}
 
@@ -216,7 +218,8 @@ class Execution:
         The topics are the kinds of events, the functions that clients call, the columns, and domains such as ``raft``.
         ``model`` and ``expression`` are included if one was given.
         """
-        trace, f = self.trace, self.trace.get("f")
+        trace = self.trace
+        f = self.trace.get("f")
         topics = [kind.label for kind in Kind if trace.is_kind(kind).any()]
         topics += [name.partition(".")[0] for name in (*trace.names, *trace.columns)]
         topics += f.texts.to_pylist() if f is not None and f.texts is not None else []
@@ -300,7 +303,8 @@ class Execution:
         It is the last receive up to `end` whose message was sent by the process of `start`, at or after `start`. None
         if no single message links them, or if messages have no ids.
         """
-        process, order = self.trace.process, self.happens_before
+        process = self.trace.process
+        order = self.happens_before
         last = int(order.last_receive[end])
         if process[start] == process[end] or last < 0 or order.recovered is not None:
             return None

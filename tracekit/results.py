@@ -154,7 +154,8 @@ class Violation:
 def steps_of(events: Sequence[WitnessEvent], edges: Sequence[Edge], rivals: Collection[str] = ()) -> tuple[Step, ...]:
     """Links each event to an earlier one, preferably the one directly above it."""
     numbers = {event.event: number for number, event in enumerate(events, 1)}
-    steps, above = [], ""
+    steps = []
+    above = ""
     for event in events:
         step = Step(event.event, event.text, event.source, rival=event.event in rivals, logged=event.logged)
         into = [edge for edge in edges if edge.end == event.event and code_of(edge.reason) is not Link.ARGUMENT]
@@ -168,7 +169,8 @@ def steps_of(events: Sequence[WitnessEvent], edges: Sequence[Edge], rivals: Coll
 
 def _tie(edge: Edge, number: int | None, adjacent: bool) -> str:
     """Words the link to an earlier step. adjacent: that step is directly above, so it need not be named."""
-    link, earlier = code_of(edge.reason), f"step {number}" if number else edge.start
+    link = code_of(edge.reason)
+    earlier = f"step {number}" if number else edge.start
     if template := facts_of(edge.reason).get("tie"):
         return str(template).format(earlier)
     if link is Link.PROGRAM_ORDER:

@@ -86,7 +86,8 @@ class Calls:
 
     def edn(self, path: Path) -> None:
         """Writes Jepsen's history, with keys as jepsen.independent has them."""
-        columns, (call, _, _) = self.columns(), self.schedule.events()
+        columns = self.columns()
+        call, _, _ = self.schedule.events()
         value = text(columns["value"], "nil")
         if "key" in columns:
             value = joined("[", text(columns["key"]), " ", value, "]")
@@ -126,7 +127,8 @@ class Calls:
         """Writes a service's log in prose, a mapping with templates, and one with [lines]."""
         c = {name: text(column, "null") for name, column in self.columns().items()}
         call = joined(c["f"], " of key ", c["key"], " with value ", c["value"])
-        started, finished = joined("sending ", call, " to the leader"), joined("the ", call, " succeeded (1 attempt)")
+        started = joined("sending ", call, " to the leader")
+        finished = joined("the ", call, " succeeded (1 attempt)")
         self._write_log(path, pc.if_else(pc.equal(c["kind"], "invoke"), started, finished), SENTENCES)
         path.with_suffix(".lines.toml").write_text(LINES)
 

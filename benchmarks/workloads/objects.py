@@ -15,7 +15,8 @@ from tracekit.base.arrays import Bool, Int64
 
 def register_calls(schedule: Schedule, key: Int64, writes: Bool, value: Int64) -> Calls:
     """Reads and writes of these values."""
-    argument, result = optional(np.where(writes, value, NOTHING)), optional(np.where(writes, NOTHING, value))
+    argument = optional(np.where(writes, value, NOTHING))
+    result = optional(np.where(writes, NOTHING, value))
     return Calls("register", schedule, ("read", "write"), writes.astype(np.int64), key, argument, result)
 
 
@@ -23,7 +24,8 @@ def registers(calls: int, keys: int, clients: int = 10, stale: bool = False) -> 
     """Linearizable registers with distinct values; if `stale`, one late read returns what was surely overwritten."""
     random = np.random.default_rng(1)
     schedule = Schedule.draw(random, calls, clients)
-    key, writes = random.integers(0, keys, calls), random.random(calls) < 0.5
+    key = random.integers(0, keys, calls)
+    writes = random.random(calls) < 0.5
     value = latest_writes(key, writes, random.permutation(calls) + 1)
     if stale:
         make_stale(schedule, key, writes, value)
@@ -48,13 +50,17 @@ def causal_store(calls: int, sessions: int, keys: int = 1000, replicas: int = 5,
     """
     random = np.random.default_rng(2)
     schedule = Schedule.draw(random, calls, sessions)
-    key, writes, value = random.integers(0, keys, calls), random.random(calls) < 0.5, random.permutation(calls) + 1
+    key = random.integers(0, keys, calls)
+    writes = random.random(calls) < 0.5
+    value = random.permutation(calls) + 1
     if broken:
         late = np.arange(calls) > calls * 9 // 10
         writer = np.flatnonzero(late & (schedule.client == 0))[:3]
         reader = np.flatnonzero((schedule.client == replicas) & (schedule.start > schedule.end[writer[-1]]))[:2]
-        key[writer], writes[writer] = (keys, keys, keys + 1), True
-        key[reader], writes[reader] = (keys + 1, keys), False
+        key[writer] = (keys, keys, keys + 1)
+        writes[writer] = True
+        key[reader] = (keys + 1, keys)
+        writes[reader] = False
     stamps, stored = np.zeros((2, replicas, keys + 2), np.int64)
     clocks = [0] * replicas
     steps = zip((schedule.client % replicas).tolist(), key.tolist(), writes.tolist(), strict=True)
@@ -62,11 +68,13 @@ def causal_store(calls: int, sessions: int, keys: int = 1000, replicas: int = 5,
         if call % 100 == 0:
             source, target = random.integers(0, replicas, 2).tolist()
             newer = stamps[source] > stamps[target]
-            stamps[target, newer], stored[target, newer] = stamps[source, newer], stored[source, newer]
+            stamps[target, newer] = stamps[source, newer]
+            stored[target, newer] = stored[source, newer]
             clocks[target] = max(clocks[target], clocks[source])
         if is_write:
             clocks[at] += 1
-            stamps[at, k], stored[at, k] = clocks[at] * replicas + at, value[call]
+            stamps[at, k] = clocks[at] * replicas + at
+            stored[at, k] = value[call]
         else:
             value[call] = stored[at, k]
     if broken:
@@ -78,7 +86,8 @@ def compare_and_set(calls: int, keys: int = 10, clients: int = 10, values: int =
     """Jepsen's classic: linearizable reads, writes and compare-and-sets of a few values."""
     random = np.random.default_rng(3)
     schedule = Schedule.draw(random, calls, clients)
-    function, key = random.integers(0, 3, calls), random.integers(0, keys, calls)
+    function = random.integers(0, 3, calls)
+    key = random.integers(0, keys, calls)
     state: dict[int, int] = {}
     arguments: list[str | None] = [None] * calls
     results: list[str | None] = [None] * calls
@@ -92,7 +101,8 @@ def compare_and_set(calls: int, keys: int = 10, clients: int = 10, values: int =
             state[k] = new
         else:
             failed[call] = True
-    argument, result = pa.array(arguments, pa.string()), pa.array(results, pa.string())
+    argument = pa.array(arguments, pa.string())
+    result = pa.array(results, pa.string())
     return Calls("cas-register", schedule, ("read", "write", "cas"), function, key, argument, result, failed)
 
 
@@ -100,8 +110,10 @@ def appended_texts(calls: int, clients: int, keys: int, put_share: float = 0.1) 
     """The linearizable store of MIT's 6.5840: half of the calls append `x CLIENT NUMBER y`, the others put or get."""
     random = np.random.default_rng(4)
     schedule = Schedule.draw(random, calls, clients)
-    function, key = random.choice(3, calls, p=(0.5 - put_share, put_share, 0.5)), random.integers(0, keys, calls)
-    state, counts = [""] * keys, [0] * clients
+    function = random.choice(3, calls, p=(0.5 - put_share, put_share, 0.5))
+    key = random.integers(0, keys, calls)
+    state = [""] * keys
+    counts = [0] * clients
     arguments: list[str | None] = [None] * calls
     results: list[str | None] = [None] * calls
     for call, (f, k, client) in enumerate(np.c_[function, key, schedule.client].tolist()):
@@ -112,7 +124,8 @@ def appended_texts(calls: int, clients: int, keys: int, put_share: float = 0.1) 
         counts[client] += 1
         state[k] = piece if f == 1 else state[k] + piece
         arguments[call] = f'"{piece}"'
-    argument, result = pa.array(arguments, pa.string()), pa.array(results, pa.string())
+    argument = pa.array(arguments, pa.string())
+    result = pa.array(results, pa.string())
     return Calls('kv:initial=""', schedule, ("get", "put", "append"), function, key, argument, result)
 
 
@@ -121,7 +134,8 @@ def collection(model: str, calls: int, clients: int = 10) -> Calls:
     random = np.random.default_rng(5)
     schedule = Schedule.draw(random, calls, clients)
     takes = random.random(calls) < 0.5
-    argument, result = np.where(takes, NOTHING, random.permutation(calls) + 1), np.full(calls, NOTHING)
+    argument = np.where(takes, NOTHING, random.permutation(calls) + 1)
+    result = np.full(calls, NOTHING)
     members: deque[int] = deque()
     take = members.popleft if model == "queue" else members.pop
     for call, member in enumerate(argument.tolist()):

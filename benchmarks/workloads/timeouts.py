@@ -9,7 +9,8 @@ from itertools import accumulate
 from pathlib import Path
 from random import Random
 
-LATENCY_MS, TIMEOUT_MS = 5.0, 100.0
+LATENCY_MS = 5.0
+TIMEOUT_MS = 100.0
 BUGS = ("stale-read", "lost-write", "wiped-key", "blind-cas")
 
 
@@ -90,7 +91,8 @@ class RegisterTest:
             start, process = heapq.heappop(ready)
             function = random.choice(("read", "write", "cas"))
             [key] = random.choices(range(self.keys), cum_weights=weights)
-            old, new = random.randrange(self.values), random.randrange(self.values)
+            old = random.randrange(self.values)
+            new = random.randrange(self.values)
             latency = LATENCY_MS * random.lognormvariate(0, 0.6)
             call = Call(process, function, key, old, new, start, start + latency, start + latency * random.random())
             if random.random() < self.timeouts:

@@ -45,8 +45,11 @@ class Sessions:
     def plume(self, path: Path) -> None:
         """Writes a line for each step."""
         count, length = self.key.shape
-        f, key, value = text(named(self.writes.ravel(), ["r", "w"])), text(self.key.ravel()), text(self.value.ravel())
-        session, transaction = text(self.session.repeat(length)), text(np.arange(count).repeat(length))
+        f = text(named(self.writes.ravel(), ["r", "w"]))
+        key = text(self.key.ravel())
+        value = text(self.value.ravel())
+        session = text(self.session.repeat(length))
+        transaction = text(np.arange(count).repeat(length))
         write_lines(path, f, "(", key, ",", value, ",", session, ",", transaction, ")")
 
     def bincode(self, path: Path) -> None:
@@ -55,7 +58,9 @@ class Sessions:
         step = np.dtype([("writes", "?"), ("key", "<u8"), ("value", "<u8"), ("succeeded", "?")])
         rows = np.ones(count, [("length", "<u8"), ("steps", step, (length,)), ("committed", "?")])
         rows["length"] = length
-        rows["steps"]["writes"], rows["steps"]["key"], rows["steps"]["value"] = self.writes, self.key, self.value
+        rows["steps"]["writes"] = self.writes
+        rows["steps"]["key"] = self.key
+        rows["steps"]["value"] = self.value
         sessions = np.split(rows, np.flatnonzero(np.diff(self.session)) + 1)
         date = b"2026-01-01T00:00:00+00:00"
         with path.open("wb") as file:
@@ -84,7 +89,8 @@ def register_transactions(
     if snapshots:
         versions: list[list[tuple[int, int]]] = [[(-1, NOTHING)] for _ in range(keys)]
         for row in np.argsort(schedule.end).tolist():
-            start, end = int(schedule.start[row]), int(schedule.end[row])
+            start = int(schedule.start[row])
+            end = int(schedule.end[row])
             for step, k in enumerate(key[row].tolist()):
                 if writes[row, step] and versions[k][-1][0] < start:
                     versions[k].append((end, int(value[row, step])))
@@ -153,7 +159,10 @@ def list_appends(steps: int, clients: int = 10, keys: int = 10, longest: int = 3
     count = steps * 2 // 5
     offsets = np.concatenate([[0], np.cumsum(random.integers(1, 5, count))])
     appends = random.random(offsets[-1]) < 0.5
-    active, contents, lengths, fresh = list(range(keys)), [""] * keys, [0] * keys, keys
+    active = list(range(keys))
+    contents = [""] * keys
+    lengths = [0] * keys
+    fresh = keys
     used: list[int] = []
     values: list[str] = []
     for slot, is_append in zip(random.integers(0, keys, appends.size).tolist(), appends.tolist(), strict=True):
@@ -163,7 +172,10 @@ def list_appends(steps: int, clients: int = 10, keys: int = 10, longest: int = 3
             values.append(str(lengths[slot]))
             contents[slot] += "," + values[-1]
             if lengths[slot] == longest:
-                active[slot], contents[slot], lengths[slot], fresh = fresh, "", 0, fresh + 1
+                active[slot] = fresh
+                contents[slot] = ""
+                lengths[slot] = 0
+                fresh = fresh + 1
         elif stale and len(values) > steps * 9 // 10 and lengths[slot] == longest - 2:
             values.append("[" + ",".join(str(member + 1) for member in range(longest // 2)) + "]")
             stale = False

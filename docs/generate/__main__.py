@@ -3,6 +3,7 @@
 from docs.generate import PAGES, REFERENCE, generate
 
 for name in PAGES:
-    path, text = REFERENCE / name, generate(name)
+    path = REFERENCE / name
+    text = generate(name)
     if not path.exists() or path.read_text("utf-8") != text:
         path.write_text(text, "utf-8")

@@ -32,7 +32,8 @@ def public_names() -> dict[str, list[str]]:
 
 def page() -> str:
     """A section for each module. An object that several modules offer is described once."""
-    parts, first_module = [INTRODUCTION], {}
+    parts = [INTRODUCTION]
+    first_module = {}
     for module, names in public_names().items():
         parts.append(f"## {module}")
         for name in names:
@@ -73,7 +74,8 @@ def _members(cls: type, names: Iterable[str]) -> Iterator[str]:
 
 def _signature(value: Any) -> str:
     """The parameters as the source spells them. A default that has no literal is shown as three dots."""
-    signature, words = inspect.signature(value), []
+    signature = inspect.signature(value)
+    words = []
     for parameter in signature.parameters.values():
         if parameter.name in ("self", "cls") or parameter.name.startswith("_"):
             continue

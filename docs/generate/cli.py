@@ -39,7 +39,8 @@ def subcommands(context: click.Context) -> list[click.Context]:
 
 def _sections(context: click.Context, described: dict[tuple[str, str], str]) -> Iterator[str]:
     """described: the options of the earlier commands in this group, each with the command that describes it."""
-    command, path = context.command, context.command_path
+    command = context.command
+    path = context.command_path
     is_subcommand = path.count(" ") > 1
     yield f"{'###' if is_subcommand else '##'} {path}"
     yield f"```text\nUsage: {path} {' '.join(command.collect_usage_pieces(context))}\n```"

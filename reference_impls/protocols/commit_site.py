@@ -25,8 +25,10 @@ CLAIMS = tuple(
 )
 """What every atomic commitment protocol promises: AC1, AC2, that votes are final too, AC3, AC4 and AC5 (7.3)."""
 
-YES, NO = "yes", "no"
-COMMIT, ABORT = "commit", "abort"
+YES = "yes"
+NO = "no"
+COMMIT = "commit"
+ABORT = "abort"
 
 
 @dataclass(frozen=True, slots=True)

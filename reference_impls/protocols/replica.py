@@ -109,7 +109,8 @@ class Replica:
 
     def apply(self, update: Update) -> None:
         """Applies an update to the state. Of two writes to a register, the one with the later stamp wins."""
-        key, value = update.command.key, update.command.value
+        key = update.command.key
+        value = update.command.value
         assert value is not None, "only reads come without a value"
         if key not in self.registers or self.is_later(update.stamp, self.registers[key][0]):
             self.registers[key] = update.stamp, value

@@ -128,7 +128,8 @@ class Cluster:
 
     def clock(self, name: str, rate: float | None, by_ns: int) -> None:
         """Changes the rate of a process's clock, and steps the clock by `by_ns`."""
-        host, now = self.simulator.hosts[name], self.simulator.now
+        host = self.simulator.hosts[name]
+        now = self.simulator.now
         reading = host.clock(now) + by_ns
         host.rate = host.rate if rate is None else rate
         host.offset_ns = reading - int(host.rate * now)

@@ -154,7 +154,8 @@ class Plan:
     def make_node(self, index: int, random: Random) -> Process:
         """Creates a new incarnation of a node."""
         make = self.bug.node if self.bug and self.bug.node else self.design.node
-        name, byzantine = self.nodes[index], self.byzantine
+        name = self.nodes[index]
+        byzantine = self.byzantine
         node = make(name, self.nodes, random, **self.design.arguments(self.simulation, index))
         if name not in byzantine:
             return node

@@ -75,10 +75,14 @@ class Recording:
     def __init__(self) -> None:
         self.builder = TraceBuilder()
         self.processes: list[str] = []
-        self.process, self.name = StringColumn(), StringColumn()
+        self.process = StringColumn()
+        self.name = StringColumn()
         self.kind = array("i")
-        self.time_ns, self.true_time_ns, self.lamport = array("q"), array("q"), array("q")
-        self.vclock, self.components = array("q"), array("q")
+        self.time_ns = array("q")
+        self.true_time_ns = array("q")
+        self.lamport = array("q")
+        self.vclock = array("q")
+        self.components = array("q")
 
     def join(self, process: str) -> Clocks:
         """Registers a process, and gives it the next component of the vector clocks."""

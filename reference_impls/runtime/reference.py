@@ -122,7 +122,8 @@ def _refuse_impossible(transport: str, schedule: Schedule) -> None:
 
 def declared(plan: Plan) -> Run:
     """The trace's declarations, as far as they are known before the run."""
-    design, simulation = plan.design, plan.simulation
+    design = plan.design
+    simulation = plan.simulation
     return Run(
         system=f"{design.name}, reference implementation{f', mutant {simulation.mutant}' if plan.bug else ''}",
         protocol=design.name,
@@ -164,14 +165,16 @@ WHAT_HAPPENED = {
 
 def broken_assumptions(plan: Plan, nemesis: Nemesis) -> tuple[str, ...]:
     """The conditions of the run that the protocol does not claim to tolerate."""
-    name, f = plan.design.name, plan.design.f(plan.simulation.nodes)
+    name = plan.design.name
+    f = plan.design.f(plan.simulation.nodes)
     tolerated = plan.tolerates
     faults = [WHAT_HAPPENED.get(kind, f"A {kind} fault occurred") for kind in nemesis.happened if kind not in tolerated]
     broken = [f"{fault}, which {name} does not tolerate." for fault in faults]
     network = plan.simulation.network
     described = f"The network was {NETWORK_NAMES[network]}"
     if plan.simulation.transport != "sim":
-        network, described = "async", "The network of real processes has no bound on delays"
+        network = "async"
+        described = "The network of real processes has no bound on delays"
     if network not in plan.design.networks:
         needed = " or ".join(NETWORK_NAMES[one] for one in plan.design.networks)
         broken.append(f"{described}; {name} needs a {needed} one.")

@@ -159,7 +159,8 @@ def _parse_entry(entry: Mapping[str, Any], at: str) -> Scripted:
     if name not in FAULTS:
         raise _unknown(name, at)
     needs = FAULTS[name].needs
-    unknown, missing = set(entry) - {"at", "fault", "for", *needs}, {"at", *needs} - set(entry)
+    unknown = set(entry) - {"at", "fault", "for", *needs}
+    missing = {"at", *needs} - set(entry)
     if unknown or missing:
         raise TracekitError(
             "TK406",

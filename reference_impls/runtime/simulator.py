@@ -226,7 +226,8 @@ class Simulator:
             elif isinstance(effect, Operation):
                 self._record_operation(host, effect)
             else:
-                host.up, host.done = False, True
+                host.up = False
+                host.done = True
                 self.on_done(host)
         if not cause_recorded and envelope is not None:
             self._record_cause(host, kind, envelope, _EMPTY_NOTE)

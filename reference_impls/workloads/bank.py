@@ -151,5 +151,6 @@ class BankWorkload:
 
 def quota(simulation: Simulation, index: int) -> Mapping[str, int]:
     """How many of the transfers a node makes."""
-    count, nodes = simulation.operations, simulation.nodes
+    count = simulation.operations
+    nodes = simulation.nodes
     return {"quota": count // nodes + (index < count % nodes)}

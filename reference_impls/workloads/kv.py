@@ -218,8 +218,9 @@ def _in_phases(quota: Quota, random: Random) -> tuple[str, str, str | None]:
     return ("read", key, None) if reads else ("write", key, quota.new)
 
 
-CART, HITS = "cart", "hits"
-"""The keys of a set and of a counter."""
+# The keys of a set and of a counter.
+CART = "cart"
+HITS = "hits"
 
 
 def _objects(quota: Quota, random: Random) -> tuple[str, str, str | None]:

@@ -75,7 +75,8 @@ class KvStore:
 
     def execute(self, command: Command) -> Result:
         """Executes a command on the values, without checking the session."""
-        key, value = command.key, command.value
+        key = command.key
+        value = command.value
         if command.f == "read":
             return Result(True, self.values.get(key))
         assert value is not None, "only reads come without a value"

@@ -82,7 +82,8 @@ class KvWorkload:
     def _start(self, client: str, incarnation: int) -> None:
         name = client if incarnation == 1 else f"{client}.{incarnation}"
         asks = "home" if self.over else self.clients.asks
-        quota, random = self.quotas[client], self.stage.random(name)
+        quota = self.quotas[client]
+        random = self.stage.random(name)
         make = partial(self.clients.client, name, self.stage.nodes, asks, quota, self.clients.request, random)
         self.client_of[name] = (client, incarnation)
         self.active += 1

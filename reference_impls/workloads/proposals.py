@@ -141,7 +141,8 @@ class ProposalWorkload:
     def begin(self, stage: Stage) -> None:
         """Starts the clients."""
         self.stage = stage
-        clients, operations = self.simulation.clients, self.simulation.operations
+        clients = self.simulation.clients
+        operations = self.simulation.operations
         for index in range(clients):
             share = Share(index, clients, operations // clients + (index < operations % clients))
             self.shares[f"c{index + 1}"] = share

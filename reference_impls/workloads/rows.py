@@ -8,14 +8,16 @@ from typing import Any
 
 from reference_impls.workloads.kv import Mix, Quota
 
-ROWS, TURNS = 5, 4
-"""Clients compete for `ROWS` rows. Each moves on to new rows after `TURNS` transactions, which phantoms need."""
+# Clients compete for `ROWS` rows. Each moves on to new rows after `TURNS` transactions, which phantoms need.
+ROWS = 5
+TURNS = 4
 
 
 def _transaction(quota: Quota, random: Random) -> tuple[str, str, str | None]:
     low = quota.number // TURNS * ROWS
     x, y, z = random.sample(range(low, low + ROWS), 3)
-    new, scan = int(quota.new), ["scan", [low, low + ROWS - 1], None]
+    new = int(quota.new)
+    scan = ["scan", [low, low + ROWS - 1], None]
     shapes: list[list[Any]] = [
         [["r", x, None], ["w", x, new]],
         [["r", x, None], ["r", y, None], ["r", z, None], ["w", x, new]],

@@ -117,9 +117,11 @@ class TransactionWorkload:
         """Starts the clients."""
         self.stage = stage
         stage.on_event("commit.outcome", self._on_outcome)
-        count, clients = self.simulation.operations, self.simulation.clients
+        count = self.simulation.operations
+        clients = self.simulation.clients
         for i in range(clients):
-            name, left = f"c{i + 1}", count // clients + (i < count % clients)
+            name = f"c{i + 1}"
+            left = count // clients + (i < count % clients)
             stage.start(name, partial(TransactionClient, name, stage.nodes, left, stage.random(name)))
 
     def completed(self, operations: int) -> None:

@@ -40,14 +40,13 @@ def commitments() -> Iterator[Sample]:
     asked = [begin, *exchange("n1", "n2", 1, "vote_request", vote="yes", held=["k2"])]
     voted = [*asked, *exchange("n2", "n1", 2, "vote", {"vote": "yes"})]
     crash, restart = ({"process": "n1", "kind": kind, "name": f"commit.{kind}"} for kind in ("crash", "restart"))
-    commit, abort = site("n1", "decide", decision="commit"), site("n1", "decide", decision="abort")
+    commit = site("n1", "decide", decision="commit")
+    abort = site("n1", "decide", decision="abort")
     taken = exchange("n1", "n2", 3, "decision", {"decision": "commit"}, decision="commit")
     ready = site("n1", "pre_commit", committable=True)
     pre = exchange("n1", "n2", 3, "pre_commit", committable=True)
-    ack, decided = (
-        exchange("n2", "n1", 4, "pre_commit_ack"),
-        exchange("n1", "n2", 5, "decision", decision="commit"),
-    )
+    ack = exchange("n2", "n1", 4, "pre_commit_ack")
+    decided = exchange("n1", "n2", 5, "decision", decision="commit")
     for anomaly, rule, about, rows in (
         ("different-decisions", "agreement", "n1 commits, but n2 times out and aborts.",
          [*voted, commit, site("n2", "decide", decision="abort", reason="it has waited too long")]),

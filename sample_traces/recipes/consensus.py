@@ -100,7 +100,8 @@ def paxos() -> Iterator[Sample]:
     """Paxos violations that are clearest in a few events."""
     learn: Row = {"kind": "internal", "name": "paxos.learn", "paxos.instance": 1}
     rows = [{"process": f"n{i}", **learn, "paxos.value": value} for i, value in ((1, "x"), (2, "y"))]
-    check, anomaly = "paxos.agreement", "two-values-chosen"
+    check = "paxos.agreement"
+    anomaly = "two-values-chosen"
     make = partial(trace, rows, protocol="paxos", claims=(check,))
     yield Sample(f"paxos-{anomaly}", "Two processes learn different values for one instance.", check, anomaly, make)
 
@@ -109,7 +110,8 @@ def pbft() -> Iterator[Sample]:
     """A PBFT violation that a simulated run would need many requests to show."""
     checkpoint = {"kind": "internal", "name": "pbft.checkpoint", "pbft.sequence": 10}
     rows = [{"process": name, **checkpoint, "pbft.state": state} for name, state in (("n2", "s1"), ("n3", "s2"))]
-    check, anomaly = "pbft.checkpoint", "checkpoints-differ"
+    check = "pbft.checkpoint"
+    anomaly = "checkpoints-differ"
     make = partial(trace, rows, protocol="pbft", n=4, f=1, claims=(check,))
     yield Sample(f"pbft-{anomaly}", "Two replicas have different states at a checkpoint.", check, anomaly, make)
 

@@ -25,8 +25,10 @@ def hash_tables() -> Iterator[Sample]:
 
     one, two, three = (f"n{i} state node={node} successor={successor}" for i, node, successor in
                        ((1, 10, 25), (2, 25, 40), (3, 40, 10)))  # fmt: skip
-    late, gone = one.replace("25", "40"), "n2 state node=25 status=left"
-    ring, copies = f"{one}, {two}, {three}", "n1 store key=k8, n2 store key=k7, n3 store key=k7"
+    late = one.replace("25", "40")
+    gone = "n2 state node=25 status=left"
+    ring = f"{one}, {two}, {three}"
+    copies = "n1 store key=k8, n2 store key=k7, n3 store key=k7"
     for anomaly, check, about, text in (
         ("nearer-node-skipped", "lookup", "n1 finds node 40 for position 20, which belongs to node 25.",
          f"{ring}, n1 lookup call=7 position=20, n1 found call=7 position=20 owner=40, {two}"),

@@ -20,7 +20,8 @@ def lock_row(process: str, name: str, **fields: Any) -> Row:
 
 def locks() -> Iterator[Sample]:
     """Lock violations, with a server, two clients and a storage that they write to."""
-    first, second = {"holder": "c1", "token": 1}, {"holder": "c2", "token": 2}
+    first = {"holder": "c1", "token": 1}
+    second = {"holder": "c2", "token": 2}
     lease = {"lease_ns": 400_000_000}
     expired = [lock_row("server", "grant", **first), lock_row("server", "expire", **first)]
     for anomaly, check, about, rows in (

@@ -21,7 +21,8 @@ def ping(**changed: Row) -> list[Row]:
 
 def clocks() -> Iterator[Sample]:
     """Errors in recorded clocks."""
-    lamport, vector = "clock.lamport", "clock.vector"
+    lamport = "clock.lamport"
+    vector = "clock.vector"
     for name, about, check, anomaly, changed in (
         ("lamport-went-back", "b's Lamport clock falls from 3 to 2.", lamport, "clock-went-back",
          {"last": {"lamport": 2}}),
@@ -74,7 +75,8 @@ def later_events(*stamps: int) -> list[Row]:
 def channels() -> Iterator[Sample]:
     """Violations of channel guarantees."""
     plain = [{k: v for k, v in row.items() if k not in ("lamport", "vclock")} for row in ping()]
-    send, receive = plain[1], plain[2]
+    send = plain[1]
+    receive = plain[2]
     reliable = {"channels": {"reliable": True}}
     named = [{**row, "name": "ping"} for row in ({**send, "message": 6}, send, receive)]
     whole = {"coverage": {process: {"start": True, "end": True} for process in "ab"}}
@@ -97,7 +99,8 @@ def channels() -> Iterator[Sample]:
 def declared_bounds() -> Iterator[Sample]:
     """Violations of bounds and guarantees that apply only because the run declares them."""
     plain = [{k: v for k, v in row.items() if k not in ("lamport", "vclock")} for row in ping()]
-    send, receive = plain[1], plain[2]
+    send = plain[1]
+    receive = plain[2]
     late = [{**send, "time_ns": 1_000_000}, {**receive, "time_ns": 31_000_000}]
     for name, about, check, anomaly, rows, run in (
         ("channel-overtaken", "Message 8 overtakes message 7 on a channel declared FIFO.", "channel.fifo", "overtaken",

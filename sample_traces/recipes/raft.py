@@ -230,7 +230,9 @@ def ensembles() -> Iterator[Sample]:
     def disk(process: str, *zxids: int, digest: int = 17) -> list[Row]:
         return [row(process, "snapshot", zxid=0), *(row(process, "log", zxid=zxid, digest=digest) for zxid in zxids)]
 
-    first, second, later = 0x100000001, 0x100000002, 0x200000001
+    first = 0x100000001
+    second = 0x100000002
+    later = 0x200000001
     for anomaly, check, about, rows in (
         ("two-leaders-in-epoch", "one-leader", "zk1 and zk3 both lead epoch 2.",
          [row("zk1", "lead", epoch=2), row("zk3", "lead", epoch=2)]),

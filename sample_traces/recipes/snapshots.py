@@ -116,8 +116,11 @@ def snapshots() -> Iterator[Sample]:
 
 def colored_snapshots() -> Iterator[Sample]:
     """Violations of snapshots with colored messages, in which a sends b a message."""
-    check, a, b = "snapshot.lai-yang", snapshot_row("a", "record"), snapshot_row("b", "record")
-    white, red = message_rows("a", "b", 7, color=0), message_rows("a", "b", 7, color=1)
+    check = "snapshot.lai-yang"
+    a = snapshot_row("a", "record")
+    b = snapshot_row("b", "record")
+    white = message_rows("a", "b", 7, color=0)
+    red = message_rows("a", "b", 7, color=1)
     for anomaly, about, rows in (
         ("white-after-recording", "a has recorded its state and sends a white message.", [a, *white, b]),
         ("red-before-recording", "a has not recorded its state and sends a red message.", [red[0], a, b, red[1]]),

@@ -113,7 +113,8 @@ def sessions() -> Iterator[Sample]:
     orders = {"n1": ("u1", "u2"), "n2": ("u2", "u1")}
     rows = [{"process": n, **replica, "replica.update": update} for n, order in orders.items() for update in order]
     rows += [{"process": n, **replica, "name": "replica.state", "replica.digest": n} for n in orders]
-    check, anomaly = "consistency.strong-eventual", "states-differ"
+    check = "consistency.strong-eventual"
+    anomaly = "states-differ"
     make = partial(trace, rows, claims=(check,))
     yield Sample(
         f"sessions-{anomaly}", "Two replicas have the same updates but different states.", check, anomaly, make

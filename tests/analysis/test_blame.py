@@ -79,7 +79,8 @@ class TestOrder:
     @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("name", ["paxos-ignore-accepted", "raft-two-leaders", "raft-vote-without-log-check"])
     def test_a_run_in_parts_opens_with_the_same_rule(self, name: str) -> None:
-        whole, parts = order(analyze(sample(name))), order(in_parts(sample(name), 300))
+        whole = order(analyze(sample(name)))
+        parts = order(in_parts(sample(name), 300))
         assert parts[0] == whole[0]
         assert {check for check, cause in parts if cause} <= {check for check, cause in whole if cause}
 

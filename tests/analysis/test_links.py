@@ -19,7 +19,9 @@ from tracekit.registry import checks
 from tracekit.report.terminal import render
 from tracekit.results import CheckResult, Violation
 
-TERM, VOTE, LEADERS = "raft.term-monotonic", "raft.one-vote-per-term", "raft.election-safety"
+TERM = "raft.term-monotonic"
+VOTE = "raft.one-vote-per-term"
+LEADERS = "raft.election-safety"
 MESSAGE = "n1 send message=1 time_ns=30\nn3 receive message=1 time_ns=40\n"
 OF_MESSAGES = ("message", "vclock", "lamport", "peer")
 

@@ -17,7 +17,8 @@ NUMBERS = st.lists(st.integers(-3, 3) | st.sampled_from([-(2**63), 2**63 - 1]))
 
 @given(NUMBERS, NUMBERS)
 def test_against_sets(one: list[int], other: list[int]) -> None:
-    first, second = np.array(one, np.int64), np.array(other, np.int64)
+    first = np.array(one, np.int64)
+    second = np.array(other, np.int64)
     assert unique(first).tolist() == sorted({*one})
     assert union(first, second).tolist() == sorted({*one, *other})
     assert difference(first, second).tolist() == sorted({*one} - {*other})
@@ -43,7 +44,9 @@ def columns(n: int) -> st.SearchStrategy[Any]:
 @examples(300)
 @given(st.integers(0, 9).flatmap(lambda n: st.lists(columns(n), min_size=1, max_size=4)))
 def test_against_sorted_lists(keys: list[Any]) -> None:
-    rows, first, last = list(zip(*(key.tolist() for key in keys), strict=True)), keys[0].tolist(), keys[-1].tolist()
+    rows = list(zip(*(key.tolist() for key in keys), strict=True))
+    first = keys[0].tolist()
+    last = keys[-1].tolist()
     with patch.object(sets, "MANY", 1):
         assert sets.order_by(*keys).tolist() == sorted(range(len(rows)), key=rows.__getitem__)
         distinct, codes = sets.factorize(keys[0])

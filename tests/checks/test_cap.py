@@ -19,13 +19,16 @@ from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
-SERVERS, CLIENTS = ("n1", "n2", "n3"), ("c1", "c2")
+SERVERS = ("n1", "n2", "n3")
+CLIENTS = ("c1", "c2")
 Row = dict[str, Any]
 
 
 def run(seed: int) -> list[Row]:
     """Clients write and read two keys; servers get requests, lose them, answer from what they like, or never."""
-    draw, now, rows = Random(seed), 0, list[Row]()
+    draw = Random(seed)
+    now = 0
+    rows: list[Row] = []
     open_: dict[str, Row] = {}
     under_way: list[tuple[Row, str]] = []
 
@@ -38,7 +41,8 @@ def run(seed: int) -> list[Row]:
 
     for _ in range(draw.randrange(10, 90)):
         now += draw.choice([1, 2, 3, 40])
-        client, dice = draw.choice(CLIENTS), draw.random()
+        client = draw.choice(CLIENTS)
+        dice = draw.random()
         if dice < 0.08:
             cut = draw.sample(SERVERS, 3)
             groups = [" ".join(cut[:1]), " ".join(cut[1:])]

@@ -41,7 +41,8 @@ def check(rows: Trace, name: str) -> CheckResult:
 @examples(100)
 @given(st.integers(0, 2**32))
 def test_definitions(seed: int) -> None:
-    draw, rows = Random(seed), []
+    draw = Random(seed)
+    rows = []
     for instance in (1, 2):
         for name in ("begin", "decide"):
             for process in NAMES:

@@ -124,6 +124,7 @@ def test_an_ordinary_lock_has_no_leader() -> None:
 @pytest.mark.parametrize("sample", ["raft-vote-without-log-check", "raft-two-leaders", "multi-paxos-ignore-reports"])
 def test_a_run_in_parts_has_the_same_leaders(sample: str) -> None:
     trace = read_parquet(ROOT / "sample_traces" / f"{sample}.parquet")
-    whole, parts = analyze(trace, check=NAME)[NAME], in_parts(trace, 200, check=(NAME,))[NAME]
+    whole = analyze(trace, check=NAME)[NAME]
+    parts = in_parts(trace, 200, check=(NAME,))[NAME]
     assert (reigns(parts.facts), parts.remark, parts.remarkable) == (reigns(whole.facts), whole.remark, True)
     assert parts.facts["failed elections"] == whole.facts["failed elections"]

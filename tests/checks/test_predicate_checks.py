@@ -141,7 +141,8 @@ def test_what_was_set_aside_or_not_recorded_decides_nothing() -> None:
     bad_field = SetAside("row 9", "raft.role is no text", "x", "raft.role")
     other_field = SetAside("row 9", "a Lamport timestamp is negative or at least 2^63", "x", "lamport")
     started = {"n1": {"start": True, "end": False}}
-    never, inevitable = Options(never=(TWO,)), Options(inevitable=(TWO,))
+    never = Options(never=(TWO,))
+    inevitable = Options(inevitable=(TWO,))
     for told, options, aside, coverage, verdict in (
         (True, never, bad_row, {}, Verdict.UNKNOWN),
         (False, never, bad_row, {}, Verdict.UNKNOWN),

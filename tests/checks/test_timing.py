@@ -33,7 +33,8 @@ def run(rows: list[Row], **declared: Any) -> CheckResult:
 
 def late(rows: list[Row], clock: str, bound: int, stable: int, skew: int) -> set[str]:
     """First receipts after the deadline of Dwork, Lynch and Stockmeyer: max(sent, stable) + bound."""
-    out, seen = set(), set()
+    out = set()
+    seen = set()
     for receive in sorted(rows, key=lambda r: (r["process"], r["seq"])):
         if receive["kind"] != "receive" or (receive["process"], receive["message"]) in seen:
             continue
@@ -53,7 +54,8 @@ def test_against_the_definition(rows: list[Row], data: st.DataObject) -> None:
     clock = data.draw(st.sampled_from(["true_time_ns", "time_ns"]))
     times = st.sampled_from([*range(21), None])
     rows = [{**row, clock: data.draw(times)} for row in with_seq(rows)]
-    bound, skew = data.draw(st.integers(0, 8)), data.draw(st.integers(0, 4))
+    bound = data.draw(st.integers(0, 8))
+    skew = data.draw(st.integers(0, 4))
     stable = data.draw(st.none() | st.integers(0, 12))
     bounds = {"delay_ns": bound, "skew_ns": skew, **({} if stable is None else {"gst_ns": stable})}
     found = run(rows, bounds=bounds)

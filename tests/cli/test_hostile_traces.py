@@ -214,7 +214,8 @@ def test_lines_of_json(tracekit: Run, tmp_path: Path) -> None:
 def test_what_does_not_fit_into_memory_is_refused_before_it_is_read(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    small, packed = tmp_path / "small.parquet", tmp_path / "packed.jsonl.gz"
+    small = tmp_path / "small.parquet"
+    packed = tmp_path / "packed.jsonl.gz"
     pq.write_table(pa.table(BASE), small)
     packed.write_bytes(gzip.compress(b" " * 100_000))
     for reader in ("tracekit.trace.parquet.installed", "tracekit.formats.compression.installed"):

@@ -57,7 +57,8 @@ def test_csv_brings_every_value_that_cells_can_tell(tmp_path_factory: pytest.Tem
     for row in range(len(trace)):
         assert again.event(row) == trace.event(row)
         assert again.kind[row] == trace.kind[row]
-        before, after = trace.fields(row), again.fields(row)
+        before = trace.fields(row)
+        after = again.fields(row)
         if not {"source", "line"} & trace.columns.keys():
             assert (after.pop("source"), after.pop("line")) == ("trace.csv", again.fields(row)["line"])
         assert before.keys() == after.keys()
@@ -102,7 +103,8 @@ def test_shiviz_keeps_happens_before(tmp_path_factory: pytest.TempPathFactory, r
     index = Execution(trace).program_order.index
     same = [places[f"{trace.processes[trace.process[row]]}:{index[row]}"] for row in range(len(rows))]
     one, other = np.meshgrid(np.arange(len(rows)), np.arange(len(rows)))
-    before, after = Execution(trace).happens_before, Execution(again).happens_before
+    before = Execution(trace).happens_before
+    after = Execution(again).happens_before
     recovered = after.precedes(np.array(same)[one], np.array(same)[other])
     assert (before.precedes(one, other) == recovered).all()
 

@@ -150,14 +150,16 @@ def elections(
     line: Callable[[int, str, int, int, int], str], first: Any = None
 ) -> Callable[[Random, bool], list[Line]]:
     def write(random: Random, bug: bool) -> list[Line]:
-        lines, split = [Line(json.dumps(first), spared=True)] if first else [], random.randrange(2, 6)
+        lines = [Line(json.dumps(first), spared=True)] if first else []
+        split = random.randrange(2, 6)
         for term in range(1, 8):
             one, two, three = random.sample([1, 2, 3], 3)
             wrong = "leader" if bug and term == split else "follower"
             for step, (node, role) in enumerate(
                 [(one, "candidate"), (one, "leader"), (two, wrong), (three, "follower")]
             ):
-                ms, number = 1000 * term + 100 * step, len(lines) + 1
+                ms = 1000 * term + 100 * step
+                number = len(lines) + 1
                 text = partial(shift, node, role, term, ms, number)
                 lines.append(timed(text, f"n{node}", role, term == split and step in (1, 2)))
         return lines
@@ -252,9 +254,12 @@ def ring(
     line: Callable[[int, str, int, dict[str, int], int], str], head: str = ""
 ) -> Callable[[Random, bool], list[Line]]:
     def write(random: Random, bug: bool) -> list[Line]:
-        lines, clocks, forgets = [], [dict[str, int]() for _ in range(3)], random.randrange(4, 9)
+        lines = []
+        clocks = [dict[str, int]() for _ in range(3)]
+        forgets = random.randrange(4, 9)
         for k in range(12):
-            sender, receiver = k % 3, (k + 1) % 3
+            sender = k % 3
+            receiver = (k + 1) % 3
             for node, kind, peer in ((sender, "send", receiver), (receiver, "receive", sender)):
                 known = clocks[node]
                 if kind == "receive":
@@ -296,7 +301,8 @@ def perfetto(node: int, kind: str, peer: int, vclock: dict[str, int], k: int) ->
 
 def transactions(lines_of: Callable[[int, int, int], list[str]], between: str) -> Callable[[Random, bool], list[Line]]:
     def write(random: Random, bug: bool) -> list[Line]:
-        lines, wrong = [], random.randrange(2, 12)
+        lines = []
+        wrong = random.randrange(2, 12)
         for k in range(1, 13):
             texts = lines_of(k // 4, k, k - (bug and k == wrong))
             lines += [Line(text, f"s{k // 4}", text[0], k in (wrong - 1, wrong)) for text in texts]
@@ -310,7 +316,8 @@ def transactions(lines_of: Callable[[int, int, int], list[str]], between: str) -
 
 
 def queue(random: Random, bug: bool) -> list[Line]:
-    lines, again = [Line("# queue", spared=True)], random.randrange(3, 10)
+    lines = [Line("# queue", spared=True)]
+    again = random.randrange(3, 10)
     for k in range(1, 12):
         lines.append(Line(f"enq {k} {10 * k} {10 * k + 1}", "producer", "enq", k == again - 1))
         out = k - (bug and k == again)
@@ -322,7 +329,8 @@ def queue(random: Random, bug: bool) -> list[Line]:
 
 
 def lock_server(random: Random, bug: bool) -> list[Line]:
-    steps, early = [], random.randrange(2, 7)
+    steps = []
+    early = random.randrange(2, 7)
     for k in range(9):
         steps += [
             (k, "LOCK", "REQUEST"),

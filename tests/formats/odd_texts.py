@@ -64,7 +64,8 @@ def any_json(random: Random) -> str:
 
 
 def _step(random: Random) -> list[str]:
-    key, value = random.choice(["1", "2", '"x"']), random.choice(["null", "3", "[1,2]", '"s"'])
+    key = random.choice(["1", "2", '"x"'])
+    value = random.choice(["null", "3", "[1,2]", '"s"'])
     return [random.choice(['"r"', '"append"']), key, value, "4"][: random.randint(2, 4)]
 
 
@@ -76,8 +77,11 @@ def _named_step(random: Random) -> str:
     )
 
 
-_INTEGER, _COUNT, _STRING = _one_of(INTEGERS), _one_of(INTEGERS[:2], INTEGERS[3:6]), _one_of(STRINGS)
-_BOOL, _NUMBER = _one_of(["true", "false"]), _one_of(FLOATS, INTEGERS[:4])
+_INTEGER = _one_of(INTEGERS)
+_COUNT = _one_of(INTEGERS[:2], INTEGERS[3:6])
+_STRING = _one_of(STRINGS)
+_BOOL = _one_of(["true", "false"])
+_NUMBER = _one_of(FLOATS, INTEGERS[:4])
 FIELDS: dict[str, list[Value]] = {
     "time_ns": [_INTEGER],
     "lamport": [_COUNT],
@@ -107,7 +111,8 @@ TYPES = [
 def _events(random: Random, oddness: float) -> list[dict[str, str]]:
     """Events as the JSON of each field."""
     fields = {name: random.choice(FIELDS[name]) for name in random.sample(list(FIELDS), random.randint(1, 7))}
-    odd, density = random.choice([any_json, _one_of(BROKEN, LARGE)]), random.choice([1, 0.6])
+    odd = random.choice([any_json, _one_of(BROKEN, LARGE)])
+    density = random.choice([1, 0.6])
     events = []
     for _ in range(random.randint(1, 60)):
         event = {"process": f'"n{random.randint(1, 3)}"', "kind": random.choice(['"internal"', '"ok"', '"restart"'])}
@@ -151,7 +156,9 @@ def json_lines(seed: int) -> bytes:
 def table(seed: int) -> bytes:
     """A CSV file, with quotes wherever they are needed or around every cell."""
     random = Random(seed)
-    oddness, delimiter, quoting = random.choice([0, 0.005, 0.04]), random.choice(",;\t"), random.choice([0, 1])
+    oddness = random.choice([0, 0.005, 0.04])
+    delimiter = random.choice(",;\t")
+    quoting = random.choice([0, 1])
     events = _events(random, oddness)
     names = list(dict.fromkeys(name for event in events for name in event))
 
@@ -188,10 +195,15 @@ def any_edn(random: Random) -> str:
 def history(seed: int) -> bytes:
     """A history of registers, independent keys, transactions or anything, with a nemesis and with errors."""
     random = Random(seed)
-    oddness, workload, lines = random.choice([0, 0.005, 0.04]), random.randrange(4), []
-    is_spread, prefix = random.random() < 0.15, random.choice(["", "", "#jepsen.history.Op"])
+    oddness = random.choice([0, 0.005, 0.04])
+    workload = random.randrange(4)
+    lines = []
+    is_spread = random.random() < 0.15
+    prefix = random.choice(["", "", "#jepsen.history.Op"])
     for _ in range(random.randint(1, 30)):
-        f, process, key = random.choice(["read", "write", "cas"]), random.randrange(3), random.choice(["0", "1", "2"])
+        f = random.choice(["read", "write", "cas"])
+        process = random.randrange(3)
+        key = random.choice(["0", "1", "2"])
         for kind in ("invoke", random.choice(["ok", "ok", "fail", "info"])):
             value = random.choice(["[1 2]", '1 "b"'][: 1 + (workload == 1)]) if f == "cas" else str(random.randrange(3))
             value = "nil" if (f, kind) == ("read", "invoke") else value

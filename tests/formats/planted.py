@@ -47,7 +47,8 @@ def main() -> int:
     parser.add_argument("--log", action="append", choices=CAN_FAIL)
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="copy the logs that do not stay violated there")
     asked = parser.parse_args()
-    results, others = list[tuple[str, int]](), Counter[tuple[str, str, int]]()
+    results: list[tuple[str, int]] = []
+    others = Counter[tuple[str, str, int]]()
     with TemporaryDirectory() as folder:
         for name in asked.log or CAN_FAIL:
             for seed in range(asked.seeds):

@@ -50,13 +50,15 @@ def test_every_reader_is_tested() -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", LOGS)
 def test_the_counts_sum_to_the_total(name: str, tmp_path: Path) -> None:
-    log, random = LOGS[name], Random(name)
+    log = LOGS[name]
+    random = Random(name)
     lines = log.write(random, False)
     whole = account_of(log, lines, tmp_path)
     frame = len(lines) - whole.total
     assert whole.not_understood == 0 and frame == 2 * (name == "perfetto")  # its bracket and blank line are no records
     for turn in range(12):
-        at, changed = random.randrange(2, len(lines)), list(lines)
+        at = random.randrange(2, len(lines))
+        changed = list(lines)
         added = [[Line(random.choice(FOREIGN[:4])[0])], [lines[at]], []][turn % 3]
         changed[at : at + 1] = [*added, lines[at]] if added else [Line(garble(lines[at].text, random))]
         try:
@@ -178,17 +180,20 @@ def test_records_of_transactions(name: str, totals: list[int], tmp_path: Path) -
 
 
 def test_frames_of_zookeeper(tmp_path: Path) -> None:
-    bodies, random = transactions(TXNLOG), Random(0)
+    bodies = transactions(TXNLOG)
+    random = Random(0)
     for _ in range(10):
         some = [*bodies, random.choice(bodies)]
-        data, hit = bytearray(txnlog(some)), random.randrange(len(some))
+        data = bytearray(txnlog(some))
+        hit = random.randrange(len(some))
         data[len(txnlog(some[:hit])) + 12 + random.randrange(len(some[hit]))] ^= 1
         (tmp_path / "log.1").write_bytes(data)
         assert counts(read_trace(tmp_path / "log.1").accounts[0]) == (len(some), len(some) - 1, 0, 1)
 
 
 def test_frames_of_etcd(tmp_path: Path) -> None:
-    data, ends = gzip.decompress(next(FAULTS.glob("n4/member/wal/*")).read_bytes()), [0]
+    data = gzip.decompress(next(FAULTS.glob("n4/member/wal/*")).read_bytes())
+    ends = [0]
     while size := int.from_bytes(data[ends[-1] : ends[-1] + 7], "little"):
         ends.append(ends[-1] + 8 + size + (data[ends[-1] + 7] & 7))
     for frames, rest in ((len(ends) - 1, 0), (20, 11)):

@@ -42,7 +42,8 @@ def random_expression(draw, names, depth):
 
 def compare_random_expressions(seed, count):
     """Returns how many of the expressions the kernel took."""
-    draw, taken = random.Random(seed), 0
+    draw = random.Random(seed)
+    taken = 0
     strings = ["".join(draw.choices("aaabbAB1 .=]{\v", k=draw.randint(0, 9))) for _ in range(150)]
     texts = pa.array(["cut off", *strings, None, "aé b", "a\nb", "ab" * 2000], pa.large_string())[1:]
     for _ in range(count):

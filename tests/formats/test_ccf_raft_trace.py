@@ -26,9 +26,12 @@ class Cluster:
     """Three nodes that do as they are told. A log is the terms of its entries; every second entry is a signature."""
 
     def __init__(self, tag: str) -> None:
-        self.tag, self.old = tag, tag == "tla"
+        self.tag = tag
+        self.old = tag == "tla"
         self.lines: list[tuple[int, str]] = []
-        self.role, self.view, self.committed = ["None"] * 3, [0] * 3, [0] * 3
+        self.role = ["None"] * 3
+        self.view = [0] * 3
+        self.committed = [0] * 3
         self.logs: list[list[int]] = [[], [], []]
         self.active = [{"idx": 0, "nodes": {"0": {}, "1": {}, "2": {}}}]
         for node in range(3):
@@ -54,7 +57,8 @@ class Cluster:
             self.become(receiver, "Follower", self.view[sender])
 
     def become(self, node: int, role: str, view: int) -> None:
-        self.role[node], self.view[node] = role, view
+        self.role[node] = role
+        self.view[node] = view
         if role != "Candidate" and len(self.logs[node]) % 2:
             self.logs[node].pop()
         self.log(node, f"become_{role.lower()}", configurations=self.active)
@@ -136,7 +140,8 @@ def test_a_failover_holds(tmp_path: Path, tag: str) -> None:
 def test_logs_are_rebuilt(tmp_path: Path, tag: str) -> None:
     cluster = failover(tag)
     cluster.analyze(tmp_path)
-    trace, logs = read_trace(tmp_path / "trace"), [[], [], []]
+    trace = read_trace(tmp_path / "trace")
+    logs = [[], [], []]
     for row in range(len(trace)):
         if start := trace.fields(row).get("raft.log_from"):
             logs[trace.process[row]][start - 1 :] = trace.fields(row)["raft.entry_terms"]
@@ -174,8 +179,10 @@ def test_planted_bugs(tmp_path: Path, tag: str, check: str, bug: Callable[[Clust
 @pytest.mark.slow
 @schemas
 def test_parts_of_a_correct_run_show_no_violation(tmp_path: Path, tag: str) -> None:
-    cluster, path = failover(tag), tmp_path / "trace"
-    lines, traces = cluster.text().splitlines(), []
+    cluster = failover(tag)
+    path = tmp_path / "trace"
+    lines = cluster.text().splitlines()
+    traces = []
     late = [lines[k:] for k in range(1, len(lines), 4)]
     broken = [[*lines[:k], lines[k][:70], *lines[k + 1 :]] for k in range(len(lines))]
     for text in [*map(cluster.text, range(3)), *map("\n".join, late + broken)]:
@@ -187,7 +194,10 @@ def test_parts_of_a_correct_run_show_no_violation(tmp_path: Path, tag: str) -> N
 
 def test_an_appointed_leader_needs_no_election(tmp_path: Path) -> None:
     c = Cluster("raft_trace")
-    c.lines, c.role[0], c.view[0], c.logs[0] = [], "Leader", 2, [2, 2]
+    c.lines = []
+    c.role[0] = "Leader"
+    c.view[0] = 2
+    c.logs[0] = [2, 2]
     c.log(0, "bootstrap", args={"idx": 2}, configurations=[{"idx": 1, "nodes": {"0": {}}}])
     c.committed[0] = 2
     c.append(0, [2, 2])
@@ -212,16 +222,19 @@ def test_fuzzed(tmp_path_factory: pytest.TempPathFactory, data: bytes) -> None:
 @pytest.mark.sweep(quick=1)
 @schemas
 def test_a_file_for_each_node_gives_the_same_verdicts(tmp_path: Path, tag: str) -> None:
-    cluster, paths = failover(tag), [tmp_path / f"node{node}" for node in range(3)]
+    cluster = failover(tag)
+    paths = [tmp_path / f"node{node}" for node in range(3)]
     for node, path in enumerate(paths):
         path.write_text(cluster.text(node))
-    apart, whole = analyze(join([read_trace(path) for path in paths])), cluster.analyze(tmp_path)
+    apart = analyze(join([read_trace(path) for path in paths]))
+    whole = cluster.analyze(tmp_path)
     assert apart.exit_code == 0
     assert {c.check: c.verdict for c in apart.checks} == {c.check: c.verdict for c in whole.checks}
 
 
 def test_the_empty_state_of_a_ledger_line_is_not_the_nodes(tmp_path: Path) -> None:
-    cluster, state = started("tla"), {"commit_idx": 0, "current_view": 0, "last_idx": 0}
+    cluster = started("tla")
+    state = {"commit_idx": 0, "current_view": 0, "last_idx": 0}
     ledger = {"event": {"component": "ledger", "function": "append"}, "node": "0", "state": state, "term": 1}
     cluster.lines.append((0, json.dumps({"tag": "tla", "msg": ledger})))
     assert cluster.analyze(tmp_path).exit_code == 0

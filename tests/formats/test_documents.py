@@ -44,7 +44,8 @@ def document(random: Random, as_edn: bool, oddness: float, depth: int = 0) -> st
 
 def read(texts: list[str], syntax: int, work: int) -> tuple[list[str | None], list[str | None], list[str]]:
     """The values as read in bulk and as parsed one by one, and the texts that were left to the parser."""
-    complete, left = scan.canonical_edn if syntax == EDN else scan._canonical_json, list[str]()
+    complete = scan.canonical_edn if syntax == EDN else scan._canonical_json
+    left: list[str] = []
 
     def parse(text: str) -> str | None:
         left.append(text)
@@ -77,7 +78,9 @@ def test_documents_are_read_as_the_parser_reads_them(syntax: int, work: int, mon
 
 def test_recorded_json_is_rewritten_as_the_parser_rewrites_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(canonical, "COMPILE_FROM", 0)
-    random, rewrite, left = Random(1), canonical._rewrite, list[str]()
+    random = Random(1)
+    rewrite = canonical._rewrite
+    left: list[str] = []
     usual, odd = ({document(random, False, oddness) for _ in range(200)} for oddness in (0, 0.2))
     texts = sorted(usual | odd)
     monkeypatch.setattr(canonical, "_rewrite", lambda text: left.append(text) or rewrite(text))

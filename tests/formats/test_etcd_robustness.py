@@ -17,7 +17,8 @@ from tracekit.formats.etcd.robustness import FORMAT
 from tracekit.inputs.reading import read_trace
 
 Call = tuple[dict[str, Any], dict[str, Any]]
-LONG, ITS_HASH = "The quick brown fox jumps over the lazy dog", 0x048FFF90
+LONG = "The quick brown fox jumps over the lazy dog"
+ITS_HASH = 0x048FFF90
 
 
 def txn(step: dict[str, Any], revision: int, result: dict[str, Any], expects: int | None = None) -> Call:

@@ -177,7 +177,8 @@ def test_transactions_are_taken_apart(tmp_path: Path) -> None:
         {:process 0 :type :info :f :txn :value :oops}
         {:process 1 :type :invoke :f :read :value [[:r 1 nil]]}""",
     )
-    append, read_y = {"f": "append", "key": "x", "value": "1"}, {"f": "r", "key": "y"}
+    append = {"f": "append", "key": "x", "value": "1"}
+    read_y = {"f": "r", "key": "y"}
     assert [f.get("txn") for _, _, f in events(trace)] == [
         [append, read_y | {"value": None}], [append, read_y | {"value": "[1,2]"}], [], None, None
     ]  # fmt: skip
@@ -241,9 +242,13 @@ def test_compiled_scanning_is_interpreted_scanning(data: bytes, as_json: bool) -
     for work in (0, 10**9):
         kernel = kernels("edn", work)
         text: Any = np.frombuffer(data, np.uint8) if work else data
-        keys, state, stack = np.zeros((63, 5), np.int64), np.zeros(7, np.int64), np.zeros(100, np.int64)
-        maps, spans = np.zeros((5, 20), np.int64), np.zeros((62, 20, 2), np.int64)
-        words, ends = Source(data, 0, kernel, str).words, np.append(offsets_of(b"\n", data), len(data))
+        keys = np.zeros((63, 5), np.int64)
+        state = np.zeros(7, np.int64)
+        stack = np.zeros(100, np.int64)
+        maps = np.zeros((5, 20), np.int64)
+        spans = np.zeros((62, 20, 2), np.int64)
+        words = Source(data, 0, kernel, str).words
+        ends = np.append(offsets_of(b"\n", data), len(data))
         used = kernel.scan(text, words, ends, int(as_json), 1, stack, keys, maps, spans, state)
         found.append((used, keys, state, maps, spans))
     for interpreted, compiled in zip(*found, strict=True):

@@ -73,10 +73,12 @@ def test_the_results_of_knossos_are_not_a_history(tmp_path: Path) -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("form", [maps, lines])
 def test_an_ellipsis_between_operations_may_hide_others(form: Callable[[str], str], tmp_path: Path) -> None:
-    writes, read = form("0 write 1; 0 write 1; 0 write 2"), form("1 read nil > 1")
+    writes = form("0 write 1; 0 write 1; 0 write 2")
+    read = form("1 read nil > 1")
     assert judge(tmp_path / "paste", f"{writes}...\n{read}").exit_code == 3
     assert judge(tmp_path / "paste", f"...\n{writes}{read}...\n").exit_code == 1
-    before, after = form(f"{ASSIGNED}; {polls(1, '1')}"), form(polls(1, "3"))
+    before = form(f"{ASSIGNED}; {polls(1, '1')}")
+    after = form(polls(1, "3"))
     assert judge(tmp_path / "paste", f"{before}[snip]\n{after}").exit_code != 1
 
 

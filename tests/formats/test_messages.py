@@ -17,7 +17,8 @@ from tracekit.formats.tracing import messages, otlp
 from tracekit.formats.tracing.messages import Field, JsonMessages, ProtobufMessages
 from tracekit.kernels import engine
 
-TEXT, NUMBER = st.text('a"\\\n]},:é𝄞', max_size=5), st.integers(-(2**63), 2**63 - 1)
+TEXT = st.text('a"\\\n]},:é𝄞', max_size=5)
+NUMBER = st.integers(-(2**63), 2**63 - 1)
 NOISE = st.recursive(
     st.none() | TEXT | NUMBER,
     lambda inner: st.lists(inner) | st.dictionaries(st.just("name") | TEXT, inner),

@@ -57,9 +57,13 @@ def test_slices_nest(tmp_path: Path) -> None:
 @examples(50)
 @given(st.lists(st.tuples(st.integers(0, 1), st.integers(0, 5)), min_size=1, max_size=10))
 def test_kernels_against_their_definitions(work: int, drawn: list[tuple[int, int]]) -> None:
-    loops, n = kernels("lanes", work), len(drawn)
-    owner, end = np.sort([o for o, _ in drawn]), np.array([e for _, e in drawn])
-    parent, close, opens = np.empty(n, np.int64), np.full(n, -1), end < 3
+    loops = kernels("lanes", work)
+    n = len(drawn)
+    owner = np.sort([o for o, _ in drawn])
+    end = np.array([e for _, e in drawn])
+    parent = np.empty(n, np.int64)
+    close = np.full(n, -1)
+    opens = end < 3
     loops.enclosing(owner, end, parent)
     loops.brackets(owner, opens, close, np.empty(n, np.int64))
     for i in range(n):

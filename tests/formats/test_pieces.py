@@ -68,7 +68,8 @@ def file_of(data: bytes) -> Path:
 )
 def test_in_bulk_is_value_by_value(read: Reader, write: Callable[[int], bytes]) -> None:
     for seed in SEEDS:
-        path, piece = file_of(write(seed)), (1500, pieces.PIECE)[seed % 2]
+        path = file_of(write(seed))
+        piece = (1500, pieces.PIECE)[seed % 2]
         assert outcome(read, path, piece, bulk=True) == outcome(read, path, piece), seed
 
 
@@ -126,7 +127,8 @@ def test_the_kernel_writes_maps_sets_and_symbols_as_the_parser_does(work: int) -
     forms = [form for form in mutations(2, odd_texts.any_edn, "[]{}#: 0.a") if form.strip() == form != ""]
     forms = [form for form in forms if "{" in form or parse(form)]  # Plain vectors may be sloppy.
     forms.append("#{" + " ".join(map(str, Random(3).sample(range(999), 500))) + "}")
-    ends, left = np.cumsum([len(form.encode()) for form in forms]), list[str]()
+    ends = np.cumsum([len(form.encode()) for form in forms])
+    left: list[str] = []
     source = Source(
         "".join(forms).encode(), 0, engine.kernels("edn", work), lambda text: left.append(text) or parse(text)
     )  # type: ignore[func-returns-value]
@@ -139,7 +141,8 @@ def test_only_odd_lines_and_their_neighbours_are_parsed(monkeypatch: pytest.Monk
     event = '{"process":"n1","kind":"ok","value":{"b":[1.5],"a":"\\n"},"vclock":{"n1":%d},"txn":[["r",1,null]]}'
     lines = [event % number for number in range(1000)]
     lines[300], lines[600] = lines[300][:20], lines[600].replace('"kind"', '"process":"n1","kind"')
-    parsed, parse = Counter[bytes](), json_lines.parse_lines
+    parsed = Counter[bytes]()
+    parse = json_lines.parse_lines
     monkeypatch.setattr(json_lines, "parse_lines", lambda texts: parsed.update(texts) or parse(texts))
     for module, name in ((recording, "parse_lines"), (json_cells, "_parse_all")):
         monkeypatch.delattr(module, name)
@@ -182,7 +185,8 @@ class TestText:
     def test_the_pieces_are_the_contents(self, tmp_path: Path, start: bytes, pack: Callable[[bytes], bytes]) -> None:
         path = tmp_path / "text"
         path.write_bytes(pack(start + "é\n\0".encode() * 20 + b"\xe9\n\n" + b"long" * 20 + b"\r\n\0\nend"))
-        text, lines = Text(path), read_bytes(path).decode().splitlines(keepends=True)
+        text = Text(path)
+        lines = read_bytes(path).decode().splitlines(keepends=True)
         assert b"".join(piece.data for piece in text.pieces()) == text.whole() == read_bytes(path)
         assert text.lines == len(lines)
         for places in ([len(lines) - 1, 0], [0, len(lines) // 2, 0], []):
@@ -206,7 +210,8 @@ class TestText:
 
 
 def test_the_kernel_finds_the_rows_that_arrow_finds() -> None:
-    random, header = Random(4), csv_rows.Header(1, ",", ["process", "kind"], False)
+    random = Random(4)
+    header = csv_rows.Header(1, ",", ["process", "kind"], False)
     for _ in range(500):
         data = "".join(random.choices('""",,,ab \n\n\r\0', k=random.randrange(30))).encode()
         table, wrong = csv_rows._parse(memoryview(data), header)

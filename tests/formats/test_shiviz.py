@@ -233,7 +233,8 @@ def test_the_kernel_reads_what_a_json_parser_reads(texts: list[str]) -> None:
     st.integers(20, 200),
 )
 def test_a_text_searched_in_pieces_has_the_same_matches(lines: list[bytes], pattern: str, piece: int) -> None:
-    data, expression = b"\n".join(lines), compile_expression(pattern, (), "")
+    data = b"\n".join(lines)
+    expression = compile_expression(pattern, (), "")
 
     def search() -> list[Any]:
         found = matches.find_marked(expression, data, 0, len(data), "")

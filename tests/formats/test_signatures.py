@@ -80,7 +80,8 @@ def test_the_table_lists_every_reader() -> None:
 @pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("name", SIGNATURES)
 def test_a_signature_accepts_all_that_its_reader_accepts(name: str, tmp_path: Path) -> None:
-    path, random = tmp_path / "empty", Random(0)
+    path = tmp_path / "empty"
+    random = Random(0)
     path.touch()
     can_read = formats()[name].can_read
     own = [sample for sample in samples() if can_read(path, sample)]

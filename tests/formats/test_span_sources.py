@@ -80,7 +80,8 @@ def test_values_of_wrong_types(tmp_path: Path, name: str) -> None:
 @pytest.mark.parametrize("junk", ["[", '{"a":', '"\\', "00-", 'msg="', "9"])
 @pytest.mark.parametrize("name", ["otlp-json", "jaeger-json", "zipkin-v2", "perfetto", "traceparent"])
 def test_long_and_deeply_nested_lines(tmp_path: Path, name: str, junk: str) -> None:
-    format, closing = formats()[name], {"[": "]", "{": "}"}.get(junk[0], "")
+    format = formats()[name]
+    closing = {"[": "]", "{": "}"}.get(junk[0], "")
     value = junk * 5000 + "1" + closing * 5000
     survives(format, tmp_path, (format.example.replace('ame":', f'ame":{value},"x":') + value).encode())
 

@@ -226,7 +226,8 @@ def test_lanes_hold_no_two_intervals_at_a_time_and_are_as_few_as_can_be(interval
     ends = sorted(
         (at, 1 - k % 2, k) for i, (a, n, _) in enumerate(intervals) for k, at in ((2 * i, a), (2 * i + 1, a + n))
     )
-    order, owner = np.array([k for _, _, k in ends], np.int64), np.array([o for _, _, o in intervals], np.int64)
+    order = np.array([k for _, _, k in ends], np.int64)
+    owner = np.array([o for _, _, o in intervals], np.int64)
     lane = np.empty(len(intervals), np.int64)
     found = lanes.lanes(order, owner, lane, np.full(2, -1), np.full(len(intervals), -1))
     open_at = [[i for i, (a, n, _) in enumerate(intervals) if a <= t < a + n] for t in range(15)]

@@ -45,7 +45,8 @@ def test_a_part_goes_to_its_own_half_of_a_shared_span(tmp_path: Path) -> None:
 
 
 def test_jaeger_with_any_wrapper_and_with_times_from_zero(tmp_path: Path) -> None:
-    expected, (bare,) = events(trace_of(tmp_path, CALL)), jaeger(CALL)["data"]
+    expected = events(trace_of(tmp_path, CALL))
+    (bare,) = jaeger(CALL)["data"]
     assert events(read(tmp_path, {"result": otlp(CALL)})) == expected
     for one in bare["spans"]:
         one["startTime"] -= 10**15

@@ -15,7 +15,8 @@ from tracekit.formats.tracing.traceparent import FORMAT
 from tracekit.inputs.reading import read_trace
 
 NONE, ONE, TWO = (f"00-{1:032x}-{span:016x}-01" for span in range(3))
-EARLY, LATE = "2026-03-01T10:00:00Z", "2026-03-01T10:00:01Z"
+EARLY = "2026-03-01T10:00:00Z"
+LATE = "2026-03-01T10:00:01Z"
 LINES = {
     f'::1 - - [01/Mar/2026:11:00:00 +0100] "GET / HTTP/1.1" 200 "{ONE}"': "web",
     f'{{"time":1772359200000,"service":"cart","headers":{{"traceparent":"{ONE}"}}}}': "cart",

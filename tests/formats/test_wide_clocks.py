@@ -58,7 +58,8 @@ def test_the_kernel_finds_the_matches_that_re2_finds(pattern: str) -> None:
     def listed(found: matches.Matches) -> list[Any]:
         return [(span, [found.of(name, k) for name in found.groups]) for k, span in enumerate(found.spans.tolist())]
 
-    random, expression = Random(pattern), compile_expression(pattern, (), "")
+    random = Random(pattern)
+    expression = compile_expression(pattern, (), "")
     for lines in [LINES, [line for line in LINES if line.isascii()]] * 4:
         data = ("skipped\n" + "\n".join(random.choices(lines, k=random.randint(2, 12)))).encode()
         found = matches._search_by_kernel(expression, data, 8, len(data)) if expression.local else None
@@ -91,7 +92,9 @@ def test_avoiding_comparisons_hides_no_contradiction(seed: int, monkeypatch: pyt
     random = Random(seed)
     events = gossip(random, 8, 40)
     for _ in range(seed % 4):  # A process forgets another, or overrates it, from some event on.
-        start, other, change = random.randrange(80), f"n{random.randrange(8)}", random.choice([-9, -1, 1, 3])
+        start = random.randrange(80)
+        other = f"n{random.randrange(8)}"
+        change = random.choice([-9, -1, 1, 3])
         for name, clock in events[start : start + random.choice([1, 80])]:
             if name == events[start][0]:
                 clock[other] = max(clock.get(other, 0) + change, 0)
@@ -104,7 +107,9 @@ def test_avoiding_comparisons_hides_no_contradiction(seed: int, monkeypatch: pyt
 
 
 def test_an_event_is_compared_with_few_others_however_many_it_learns_of(monkeypatch: pytest.MonkeyPatch) -> None:
-    trace, at_most, calls = trace_of(gossip(Random(1), 40, 150), 40), recovery.at_most, list[int]()
+    trace = trace_of(gossip(Random(1), 40, 150), 40)
+    at_most = recovery.at_most
+    calls: list[int] = []
     monkeypatch.setattr(recovered, "kernels", lambda name, work: recovery)
     monkeypatch.setattr(recovery, "at_most", lambda *arguments: calls.append(1) or at_most(*arguments))
     recovered.Contradictions.of(trace, ProgramOrder.of(trace))
@@ -113,7 +118,8 @@ def test_an_event_is_compared_with_few_others_however_many_it_learns_of(monkeypa
 
 @pytest.mark.parametrize("largest", [0, 9, 1000, 2**53 - 1, 2**53, -1])
 def test_the_report_writes_lists_as_the_json_encoder_does(largest: int) -> None:
-    random, offsets = Random(1), np.cumsum([0, 0, 1, 199, 200, 201, 1200])
+    random = Random(1)
+    offsets = np.cumsum([0, 0, 1, 199, 200, 201, 1200])
     column = ListColumn(
         offsets, Column(np.array([random.choice([0, largest // 7, largest]) for _ in range(offsets[-1])]))
     )

@@ -33,7 +33,8 @@ LEADS = "Have quorum of supporters, sids: [ 1,2 ]; starting up and setting last 
 
 
 def transactions(data: bytes) -> list[bytes]:
-    found, at = [], 16
+    found = []
+    at = 16
     while size := int.from_bytes(data[at + 8 : at + 12]):
         found.append(data[at + 12 : at + 12 + size])
         at += size + 13

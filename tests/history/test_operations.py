@@ -169,7 +169,8 @@ def joined_by_definition(trace: Trace) -> list[tuple[int, int]]:
     op = trace.get("op")
     for place in range(len(trace)):
         group = (int(trace.process[place]), None if op is None else op.at(place))
-        kind, last = int(trace.kind[place]), before.get(group)
+        kind = int(trace.kind[place])
+        last = before.get(group)
         if kind == 3:
             found[place] = -1
         elif last is not None and int(trace.kind[last]) == 3:
@@ -238,15 +239,18 @@ def test_an_answer_that_stands_before_its_invocation_is_in_doubt() -> None:
 
 
 def test_pairing_in_turn_agrees_with_the_general_pairing(search: Search) -> None:
-    draw, taken = random.Random(0), 0
+    draw = random.Random(0)
+    taken = 0
     for _ in search.trials(1500):
-        rows, numbered = [], draw.random() < 0.5
+        rows = []
+        numbered = draw.random() < 0.5
         for number in range(draw.randint(0, 5)):
             call = row(draw.choice(["a", "b", "nemesis"]), "invoke", key=draw.randint(0, 1))
             call |= {"op": number} if numbered else {}
             rows += [call, call | {"kind": draw.choice(["ok", "fail", "info"])}]
         for _ in range(draw.randint(0, 2) if rows else 0):
-            at, field = draw.randrange(len(rows)), draw.choice(["f", "key", "op", "kind", "place"])
+            at = draw.randrange(len(rows))
+            field = draw.choice(["f", "key", "op", "kind", "place"])
             if field == "place":
                 rows.insert(draw.randrange(len(rows)), rows.pop(at))
             else:

@@ -16,7 +16,8 @@ def test_texts_agree_with_a_list(seed):
         ["".join(rng.choices("aé", k=rng.randint(0, 2))) for _ in range(rng.randint(0, most))] for most in (2, 9, 3)
     )
     array = pa.array(["cut off", *recorded], rng.choice([pa.string(), pa.large_string()]))[1:]
-    texts, plain = Texts(first, array), [*first, *recorded, *added, "\ud800"]
+    texts = Texts(first, array)
+    plain = [*first, *recorded, *added, "\ud800"]
     for text in plain[len(texts) :]:
         texts.append(text)
     assert list(texts) == plain

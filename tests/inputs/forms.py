@@ -127,11 +127,13 @@ def verdicts(files: Files, format: list[str], folder: Path) -> object:
 
 def differences(name: str, forms: Iterable[str], folder: Path) -> Iterator[str]:
     """Yields a sentence for each form in which a log, with its bug or without, has other verdicts."""
-    log, forms = LOGS[name], list(forms)
+    log = LOGS[name]
+    forms = list(forms)
     for has_bug in (False, True):
         lines = log.write(Random(0), has_bug)
         _, format = log.store(lines, folder)
-        data, at = text_of(lines).encode(), folder / f"{name}-{has_bug}"
+        data = text_of(lines).encode()
+        at = folder / f"{name}-{has_bug}"
         expected = verdicts({"run.log": data}, [format], at / "plain")
         is_recognised = not log.mapping and verdicts({"run.log": data}, [], at / "recognised") == expected
         for form in forms:
@@ -145,7 +147,8 @@ def main() -> int:
     parser.add_argument("--log", action="append", choices=LOGS)
     parser.add_argument("--form", action="append", choices=FORMS)
     asked = parser.parse_args()
-    logs, forms = asked.log or LOGS, asked.form or FORMS
+    logs = asked.log or LOGS
+    forms = asked.form or FORMS
     with TemporaryDirectory() as folder:
         wrong = [line for name in logs for line in differences(name, forms, Path(folder))]
     total = 2 * len(logs) * len(forms)

@@ -16,7 +16,10 @@ from tracekit.trace.trace import Trace
 
 def feed(path: Path, formats: Sequence[str], cuts: Sequence[int], resume: bool = False) -> list[Trace]:
     """Feeds a file up to each offset and then to its end. resume: with a new reader from the stored state each time."""
-    data, reader, pieces, fed = read_binary(path), LogReader(path, formats), [], 0
+    data = read_binary(path)
+    reader = LogReader(path, formats)
+    pieces = []
+    fed = 0
     for cut in (*cuts, None):
         if resume:
             reader = LogReader(path, formats, json.loads(json.dumps(reader.state())))
@@ -28,7 +31,8 @@ def feed(path: Path, formats: Sequence[str], cuts: Sequence[int], resume: bool =
 
 
 def random_cuts(path: Path, seed: int, number: int) -> list[int]:
-    size, chance = len(read_binary(path)), random.Random(f"{path.name} {seed}")
+    size = len(read_binary(path))
+    chance = random.Random(f"{path.name} {seed}")
     return sorted(chance.randrange(size + 1) for _ in range(number))
 
 

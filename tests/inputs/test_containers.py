@@ -30,8 +30,10 @@ PACKERS = {
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", PACKERS)
 def test_a_lost_end_is_an_error_and_not_a_pass(name: str) -> None:
-    writes, read = STALE[: STALE.index(b'{"process": "b"')], STALE[STALE.index(b'{"process": "b"') :]
-    first, second = PACKERS[name](writes), PACKERS[name](read)
+    writes = STALE[: STALE.index(b'{"process": "b"')]
+    read = STALE[STALE.index(b'{"process": "b"') :]
+    first = PACKERS[name](writes)
+    second = PACKERS[name](read)
     save({"whole": first + second, "cut": first + second[:-9], "damaged": first + b"?" + second[1:]})
     assert run("analyze whole")[0] == 1
     for file in ("cut", "damaged"):

@@ -25,7 +25,8 @@ def plain_groups(recorded: list[frozenset[str]], mentioned: list[frozenset[str]]
 
 
 def test_groups_are_those_of_the_plain_way(monkeypatch: pytest.MonkeyPatch) -> None:
-    random, empty = Random(0), TraceBuilder().build()
+    random = Random(0)
+    empty = TraceBuilder().build()
     logs = [replace(empty) for _ in range(10)]
     for _ in range(300):
         recorded = [frozenset(random.sample("abcdefg", random.randrange(3))) for _ in logs]

@@ -79,7 +79,8 @@ def operations(count: int, value: str = "{}") -> list[str]:
 def _logs_of_cases() -> dict[Path, list[str]]:
     logs = {}
     for case in CASES:
-        folder, run = case["folder"], case["run"]
+        folder = case["folder"]
+        run = case["run"]
         names = [name for option, name in zip(run, run[1:], strict=False) if option == "--from"]  # noqa: RUF007
         formats = [str(folder / name) if name.endswith(".toml") else name for name in names]
         logs |= {folder / n: formats for n in run if (folder / n).is_file() and not n.endswith((".toml", ".py"))}
@@ -90,7 +91,8 @@ def _logs_of_cases() -> dict[Path, list[str]]:
 def test_the_cases_at_random_cuts(monkeypatch: pytest.MonkeyPatch) -> None:
     for reader in ("log", "history"):  # Only whole files get the times that order them among other files.
         monkeypatch.setattr(f"tracekit.formats.jepsen.{reader}.with_logger_times", lambda trace, lines, **_: trace)
-    compared, doubted = 0, set()
+    compared = 0
+    doubted = set()
     for path, formats in _logs_of_cases().items():
         try:
             whole = read_traces(path, formats)[0]
@@ -113,7 +115,8 @@ def test_the_cases_at_random_cuts(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("log", "toml"), [example[:2] for example in EXAMPLES if example[1]])
 def test_the_examples_of_mappings(log: str, toml: str) -> None:
-    path, formats = save("some.log", log.rstrip("\n")), [str(save("some.toml", toml))]
+    path = save("some.log", log.rstrip("\n"))
+    formats = [str(save("some.toml", toml))]
     try:
         pieces = feed(path, formats, every_line(path), resume=True)
     except TracekitError as error:
@@ -136,7 +139,8 @@ def test_converted_samples_even_if_compressed(name: str) -> None:
 
 
 def test_a_half_written_line_waits_and_the_end_marker_is_noticed() -> None:
-    reader, line = LogReader(Path("n1.jsonl"), []), json.dumps(event("n1")).encode() + b"\n"
+    reader = LogReader(Path("n1.jsonl"), [])
+    line = json.dumps(event("n1")).encode() + b"\n"
     assert reader.feed(line[:9]) is None
     assert len(reader.feed(line[9:] + line[:9])) == 1
     assert (reader.consumed, reader.ended) == (len(line), False)
@@ -269,9 +273,11 @@ def test_calls_with_a_start_and_an_end() -> None:
 
 @pytest.mark.slow
 def test_computed_ends_are_moved_across_pieces() -> None:
-    chance, toml = random.Random(0), mapping("ms").replace('end = { column = "end"', 'duration = { column = "end"')
+    chance = random.Random(0)
+    toml = mapping("ms").replace('end = { column = "end"', 'duration = { column = "end"')
     rows = [f"c{k % 10},write,x,{k},{k},{chance.randrange(9, 12)}" for k in range(7000)]
-    path, formats = save("calls.csv", [HEADER, *rows]), [str(save("m.toml", toml))]
+    path = save("calls.csv", [HEADER, *rows])
+    formats = [str(save("m.toml", toml))]
     assert_same(path, formats, list(read_in_pieces(path, formats, 70_000)))
 
 
@@ -296,7 +302,8 @@ def test_a_rotation_continues_the_log(closes: bool) -> None:
 
 
 def test_the_state_does_not_grow_with_the_log() -> None:
-    reader, sizes = LogReader(Path("app.log"), [str(save("app.toml", TEXT.replace('op = "id"\n', "")))]), []
+    reader = LogReader(Path("app.log"), [str(save("app.toml", TEXT.replace('op = "id"\n', "")))])
+    sizes = []
     for block in range(12):
         calls = (f"10:{block:02}:{k // 20:02} c{k % 5} invoke write id=r{k} value={k}\nnoise {k}\n" for k in range(300))
         piece = reader.feed("".join(calls).encode())

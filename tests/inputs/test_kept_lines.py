@@ -58,7 +58,8 @@ def arrangements(logs):
 
 def assert_same(text, formats, size):
     Path("n1.log").write_bytes(text.encode())
-    (whole,), (sifted,) = read_traces("n1.log", formats), read_sifted(Path("n1.log"), formats, size)
+    (whole,) = read_traces("n1.log", formats)
+    (sifted,) = read_sifted(Path("n1.log"), formats, size)
     assert meaning(sifted) == meaning(whole)
 
 
@@ -92,11 +93,13 @@ def test_little_is_kept_and_it_can_be_restored():
 @pytest.mark.slow
 def test_large_logs_that_are_rotated_and_compressed(capsys, monkeypatch):
     draw = random.Random(3)
-    first, second = consul(1, {3: 2, 25: 3}, draw).splitlines(keepends=True), consul(2, {26: 3}, draw)
+    first = consul(1, {3: 2, 25: 3}, draw).splitlines(keepends=True)
+    second = consul(2, {26: 3}, draw)
     Path("n1.log.1.gz").write_bytes(gzip.compress("".join(first[:1500]).encode()))
     Path("n1.log").write_text("".join(first[1500:]))
     Path("n2.log").write_text(second)
-    arguments, sizes = ("n1.log.1.gz", "n1.log", "n2.log"), []
+    arguments = ("n1.log.1.gz", "n1.log", "n2.log")
+    sizes = []
     code, (whole,), _ = analyze(capsys, *arguments)
     force_parts(monkeypatch, 1000)
     monkeypatch.setattr(kept_lines, "read_traces", lambda *a: sizes.append(len(a[0].read_bytes())) or read_traces(*a))

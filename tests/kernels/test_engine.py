@@ -24,7 +24,8 @@ from tracekit.kernels.compiled.symbols import ENTRY, undefined_symbols
 
 MUCH = engine.COMPILE_FROM
 LITTLE = MUCH // engine.LOAD_SPEEDUP
-VALUES, ALL = np.array([5, -7, 2**62, 1]), np.zeros(0, np.bool_)
+VALUES = np.array([5, -7, 2**62, 1])
+ALL = np.zeros(0, np.bool_)
 
 
 @pytest.fixture(autouse=True)
@@ -88,7 +89,8 @@ def test_one_threshold_forces_either_way_whatever_the_cache_holds(monkeypatch):
 
 @with_llvm
 def test_after_the_first_kernel_little_work_is_compiled_too_but_never_waits() -> None:
-    little, out = engine.kernels("order", LITTLE), np.empty(4, np.int64)
+    little = engine.kernels("order", LITTLE)
+    out = np.empty(4, np.int64)
     assert runs_compiled(MUCH)
     little.dense(VALUES, ALL, 1, out)
     assert len(engine._loaded) == 1
@@ -318,7 +320,8 @@ def test_a_kernel_without_memory_raises() -> None:
 
 
 def test_a_repeated_call_sees_new_contents_and_new_arrays() -> None:
-    run, values = engine.kernels("order", MUCH), np.arange(3)
+    run = engine.kernels("order", MUCH)
+    values = np.arange(3)
     assert run.extent(values, ALL) == (0, 2)
     values[0] = 9
     assert run.extent(values, ALL) == (1, 9)

@@ -116,7 +116,8 @@ def test_an_index_is_out_of_range_exactly_if_python_says_so(define, body):
     plain = define("cells, a", body)
     fast = compiled(plain, np.zeros(4, np.int64), 0)
     for a in [*range(-6, 6), *EDGES]:
-        expected, actual = np.arange(12), np.arange(12)
+        expected = np.arange(12)
+        actual = np.arange(12)
         try:
             result = plain(expected[4:8], a)
         except IndexError:
@@ -165,7 +166,8 @@ def test_narrow_integers_are_widened_when_interpreted_too(define, dtype, source)
 
     fast = compiled(plain, *arguments((0, 0)))
     for pair in itertools.product([0, 1, -1, 127, -128, 2**15 - 1, 2**15, 2**31 - 1, 2**31], repeat=2):
-        expected, actual = arguments(pair), arguments(pair)
+        expected = arguments(pair)
+        actual = arguments(pair)
         fast(*expected)
         interpret(plain, *actual)
         assert [value.tolist() for value in actual] == [value.tolist() for value in expected], pair
@@ -197,7 +199,9 @@ def random_block(draw, depth, in_loop=False):
 
     statements = []
     for _ in range(draw.randint(2, 4)):
-        x, y, kind = random_expression(draw, 2), random_expression(draw, 1), draw.randrange(6 if depth else 3)
+        x = random_expression(draw, 2)
+        y = random_expression(draw, 1)
+        kind = draw.randrange(6 if depth else 3)
         if kind < 2:
             statements.append(f"{draw.choice(['a', 'b', 'c', f'cells[{y} % 8]'])} {draw.choice(['=', '+='])} {x}")
         elif kind == 2:
@@ -216,7 +220,8 @@ def test_random_programs(define, seed):
     plain = define("cells, a, b, c", random_block(draw, 2) + "\nreturn a ^ b ^ c")
     fast = compiled(plain, np.zeros(8, np.int64), 0, 0, 0)
     for _ in range(50):
-        cells, numbers = np.int64(draw.choices(EDGES, k=8)), np.int64(draw.choices(EDGES, k=3))
+        cells = np.int64(draw.choices(EDGES, k=8))
+        numbers = np.int64(draw.choices(EDGES, k=3))
         expected = cells.copy()
         with np.errstate(all="ignore"):
             assert fast(cells, *numbers) == plain(expected, *numbers)

@@ -25,7 +25,9 @@ class LongRun(Events):
             "messages": draw.random() < 0.6, "applies": draw.random() < 0.4, "snapshots": draw.random() < 0.4,
             "n3_stops": draw.random() < 0.5, "configurations": draw.random() < 0.2,
         } | fixed  # fmt: skip
-        self.term, self.log, self.stored = 0, [], dict.fromkeys(SERVERS, 0)
+        self.term = 0
+        self.log = []
+        self.stored = dict.fromkeys(SERVERS, 0)
         self.lead("n2", "n3")
         self.replicate(4, "n2", "n3")
         self.lead("n2", "n3")

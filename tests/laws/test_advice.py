@@ -49,7 +49,8 @@ def test_the_advice_for_a_case(case, tmp_path, monkeypatch, capsys):
 def test_the_advice_for_a_line_that_was_not_understood(name, tmp_path, monkeypatch, capsys):
     """The line that shows the bug, and the same line of the correct log, lose a letter of their first word."""
     monkeypatch.chdir(tmp_path)
-    correct, faulty = planted(name), planted(name, faulty=True)
+    correct = planted(name)
+    faulty = planted(name, faulty=True)
     culprit = next(k for k, line in enumerate(correct) if line != faulty[k])
     for lines, wrong in ((correct, 1), (faulty, 0)):
         head, _, message = lines[culprit].partition("] ")

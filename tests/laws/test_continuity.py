@@ -22,7 +22,9 @@ from tracekit.trace.trace import MAY_BE_TORN
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 
-HOLDS, VIOLATED, UNKNOWN = 0, 1, 3
+HOLDS = 0
+VIOLATED = 1
+UNKNOWN = 3
 FIELDS = r"(?<s>\d+) (?<e>\d+) (?<c>[\w.]+) (?<f>\w+) (?<k>\w+) (?<v>\w+)"
 CALLS = """
 [operation]
@@ -57,7 +59,8 @@ def calls_of(sample):
     """A sample's successful reads and writes, with times that count from its start, and two-digit values or longer."""
     operations = operations_of(tracekit.read_trace(samples.FOLDER / f"{sample}.parquet"))
     times = sorted({*operations.start.tolist(), *operations.end.tolist()})
-    numbers, calls = {}, []
+    numbers = {}
+    calls = []
     for op in range(len(operations)):
         f = {"get": "read", "put": "write"}.get(name := operations.f.at(op), name)
         value = (operations.returned if f == "read" else operations.invoked).at(op)

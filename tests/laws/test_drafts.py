@@ -13,7 +13,8 @@ from tracekit.mappings.drafts.infer import draft
 @pytest.mark.parametrize("style", ["pairs", "prose"])
 @pytest.mark.parametrize(("stale", "two_leaders"), [(True, False), (False, True), (False, False), (True, True)])
 def test_subjects_that_coexist_are_all_checked(style, stale, two_leaders, tmp_path):
-    clients, servers = calls(STYLES[style], stale=stale), election(two_leaders=two_leaders)
+    clients = calls(STYLES[style], stale=stale)
+    servers = election(two_leaders=two_leaders)
     for files in ({"app.log": clients, "cluster.log": servers}, {"all.log": sorted(clients + servers)}):
         result = analyze(tmp_path, files)
         verdicts = [result[name].verdict for name in ("consistency.linearizable", "raft.election-safety")]

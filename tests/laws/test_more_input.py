@@ -25,7 +25,8 @@ def test_a_violation_stays_beside_the_logs_of_servers(name, tmp_path):
 @pytest.mark.parametrize("stale", [True, False])
 @pytest.mark.parametrize(("client", "server"), [("pairs", "pairs"), ("json", "json"), ("json", "pairs")])
 def test_a_line_with_a_clients_request_id_is_not_another_call(client, server, stale, tmp_path):
-    own, echoes = calls(STYLES[client], stale=stale), calls(ECHOES[server], stale=stale, early=0.001)
+    own = calls(STYLES[client], stale=stale)
+    echoes = calls(ECHOES[server], stale=stale, early=0.001)
     runs = [{"client.log": own, "n1.log": echoes}]
     if server == "pairs":
         runs.append({"client.log": own, "n1.log": [f"{at(0)} INFO [n1] listening on port 80", *echoes]})

@@ -17,7 +17,8 @@ from tracekit.base.spelling import is_near_miss
 from tracekit.errors import TracekitError
 from tracekit.formats.leftovers import dismissal, mask
 
-RAFT, CALLS = LOGS["mapped-templates"], LOGS["mapped-text"]
+RAFT = LOGS["mapped-templates"]
+CALLS = LOGS["mapped-text"]
 VERBS = ("acquired", "released")
 LOCKS = Log(
     "",
@@ -107,7 +108,8 @@ def test_many_shapes_are_listed_together(tmp_path: Path) -> None:
 
 
 ROWS = [as_row(call, call.ms) for call in calls(Random(0), True)]
-FIRST, REST = ROWS[:2], ROWS[2:]
+FIRST = ROWS[:2]
+REST = ROWS[2:]
 LAYOUTS = {
     "two arrays": json.dumps(FIRST) + json.dumps(REST),
     "indented arrays": json.dumps(FIRST, indent=1) + "\n" + json.dumps(REST, indent=1),

@@ -61,7 +61,8 @@ def test_nil_that_is_spelled_out_or_declared() -> None:
 def test_an_empty_result_is_nil_unless_the_log_spells_nil_otherwise() -> None:
     lines = ["a,put,x,1,3,4", "b,get,x,,6,7"]
     assert check(mapping("ms"), lines).exit_code == 1
-    text, lines = mapping("ms", 'absent = ["nil"]'), ["b,get,x,nil,0,1", *lines]
+    text = mapping("ms", 'absent = ["nil"]')
+    lines = ["b,get,x,nil,0,1", *lines]
     assert check(text, lines).exit_code == 3
     assert check(text.replace('answer = "value"', 'answer = { column = "value", nil = true }'), lines).exit_code == 1
 

@@ -15,7 +15,9 @@ from tests.mappings.test_systems import KLOG, TIKV, lines
 Meanings = dict[str, str]
 """By message, the event that it makes, or an empty string if it makes none."""
 SHOWN = ("group", "cluster", "term", "role", "vote", "leader", "message_term", "message_reject")
-ELM, YEW, UUID = "e1" * 20, "7e" * 20, "k" * 22
+ELM = "e1" * 20
+YEW = "7e" * 20
+UUID = "k" * 22
 
 RATIS = {
     "elm@group-0A: changes role from      null to FOLLOWER at term 0 for start": "bootstrap group=0A term=0",

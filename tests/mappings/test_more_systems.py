@@ -25,7 +25,8 @@ from tests.mappings.test_systems import (
 )
 from tracekit.cli.main import main
 
-JAVA, GLOG = "2024-03-04 TIME,000 INFO TEXT", "I0304 TIME.000000 16 TEXT"
+JAVA = "2024-03-04 TIME,000 INFO TEXT"
+GLOG = "I0304 TIME.000000 16 TEXT"
 WINS = {
     "sofa-jraft": (JAVA, "Node <g{group}/h{node}:7848> become leader of group, term={term}, conf=h1:7848, oldConf=."),
     "braft": (GLOG, "node.cpp:19] node g{group}:10.0.0.{node}:8100:0 term {term} become leader of group h:1:0"),
@@ -122,7 +123,8 @@ def test_the_sentences_of_a_report_are_not_events(tmp_path: Path) -> None:
 
 
 def test_a_sentence_between_two_logs_shows_where_the_first_ends(tmp_path: Path) -> None:
-    old, new = lines(PATRONI, f"1 {leader('a')}", f"11 {DEMOTED}"), lines(PATRONI, f"21 {leader('b')}")
+    old = lines(PATRONI, f"1 {leader('a')}", f"11 {DEMOTED}")
+    new = lines(PATRONI, f"21 {leader('b')}")
     assert outcome(tmp_path, f"{old}And then we get this:\n{new}") == 0
 
 

@@ -79,7 +79,8 @@ def test_patterns_agree_with_python(flags: str, body: str, texts: list[str]) -> 
     except re.error:
         assume(False)
     matches = [python.search(text) for text in texts]
-    pattern, column = compile_pattern(flags + body, "", unnamed=True), pa.array(texts, pa.string())
+    pattern = compile_pattern(flags + body, "", unnamed=True)
+    column = pa.array(texts, pa.string())
     assert pattern.found_in(column).tolist() == [match is not None for match in matches]
     groups = [row and tuple(row.values()) for row in pattern.extract(column).to_pylist()]
     assert groups == [match and (match.groups("") or (match[0],)) for match in matches]

@@ -55,7 +55,9 @@ KRAFT = {
         "2 state cluster=Zq-1",
     "[BrokerLifecycleManager id=2] Incarnation x of broker 2 in cluster Zq-1 is now STARTING.": "2 state cluster=Zq-1",
 }  # fmt: skip
-NODE, BRAFT, LAST = "Node <g/a:1>", "node.cpp:7] node g:a:1:0", "lastLogId=LogId [index=0, term=0]"
+NODE = "Node <g/a:1>"
+BRAFT = "node.cpp:7] node g:a:1:0"
+LAST = "lastLogId=LogId [index=0, term=0]"
 JRAFT = {
     f"{NODE} init, term=0, {LAST}, conf=a:1,b:1, oldConf=.":
         "a:1 bootstrap group=g members=a:1,b:1 role=follower term=0",

@@ -100,14 +100,13 @@ def test_kraft_reads_the_votes_of_prospectives_and_followers(tmp_path: Path) -> 
 @pytest.mark.parametrize("second_id", ["Zq-1", "Zq-2"])
 def test_a_controllers_own_file_belongs_to_the_run_of_its_server(second_id: str, tmp_path: Path) -> None:
     layout = "[2024-03-28 TIME,500] INFO [QuorumController id=1] TEXT (org.apache.kafka.controller.QuorumController)"
-    creates, activates = "Creating new QuorumController with clusterId", "Becoming the active controller at epoch"
+    creates = "Creating new QuorumController with clusterId"
+    activates = "Becoming the active controller at epoch"
     controller = lines(
         layout, f"1 {creates} Zq-1", f"2 {activates} 3.", f"30 {creates} {second_id}", f"31 {activates} 1."
     )
-    empty, leads = (
-        "Unattached(epoch=0, voters=[1]) from null",
-        "Leader(localId={}, epoch={}, epochStartOffset=0)".format,
-    )
+    empty = "Unattached(epoch=0, voters=[1]) from null"
+    leads = "Leader(localId={}, epoch={}, epochStartOffset=0)".format
     server = kraft(1, f"1 {empty}", f"2 {leads(1, 3)}", f"30 {empty}", f"31 {leads(1, 1)}")
     assert analyzed(tmp_path, server, controller).exit_code in (0, 3)
     assert analyzed(tmp_path, server, controller, kraft(2, f"3 {leads(2, 3)}")).exit_code in (1, 3)

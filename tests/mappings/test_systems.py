@@ -19,7 +19,10 @@ from tracekit.mappings.shipped import FOLDER, signatures
 
 REAL = Path(__file__).parent / "systems"
 HEALTHY = sorted(folder.name for folder in REAL.iterdir() if "paused" not in folder.name)
-TWO_LEADERS, TWO_VOTES, TERM_FELL, OVERLAP = "two-leaders-in-term", "two-votes-in-term", "term-decreased", "held-by-two"
+TWO_LEADERS = "two-leaders-in-term"
+TWO_VOTES = "two-votes-in-term"
+TERM_FELL = "term-decreased"
+OVERLAP = "held-by-two"
 
 
 def real(name: str) -> list[str]:
@@ -149,7 +152,8 @@ def test_a_vote_that_two_candidates_receive(tmp_path: Path) -> None:
 
 def test_a_cluster_that_is_wiped_starts_its_terms_again(tmp_path: Path) -> None:
     wipe = lines(OLD_CONSUL, "30 Initial configuration (index=0): []")
-    one, two = old_consul_leader("a:8300", 1, 2), old_consul_leader("b:8300", 9, 3)
+    one = old_consul_leader("a:8300", 1, 2)
+    two = old_consul_leader("b:8300", 9, 3)
     assert (
         outcome(
             tmp_path, one + wipe + old_consul_leader("a:8300", 50, 3), two + wipe + old_consul_leader("b:8300", 40, 2)
@@ -222,7 +226,8 @@ def test_kraft(tmp_path: Path) -> None:
     ],
 )
 def test_the_text_layouts_of_etcd(layout: str, tmp_path: Path) -> None:
-    a, b = "8e9e05c52164694d", "91bc3c398fb3c146"
+    a = "8e9e05c52164694d"
+    b = "91bc3c398fb3c146"
     one = lines(layout, f"1 {a} is starting a new election at term 4", f"2 {a} became leader at term 5")
     names = f"3 raft.node: {b} changed leader from 1 to {{}} at term 5".format
     assert outcome(tmp_path, one, lines(layout, names(a))) == 0
@@ -241,7 +246,8 @@ def test_sentinels_that_watch_several_masters(tmp_path: Path) -> None:
 
 
 def test_a_sentinel_leads_the_epoch_in_which_it_started_the_failover(tmp_path: Path) -> None:
-    layout, elected = "7:X 04 Mar 2024 TIME.000 # TEXT", "+elected-leader master m h 1"
+    layout = "7:X 04 Mar 2024 TIME.000 # TEXT"
+    elected = "+elected-leader master m h 1"
     other = lines(layout.replace("7", "8"), "3 +new-epoch 5", f"4 {elected}")
     assert outcome(tmp_path, lines(layout, "1 +new-epoch 5", f"2 {elected}"), other) == {TWO_LEADERS}
     overtaken = lines(layout, "1 +new-epoch 4", "1 +try-failover master m h 1", "2 +new-epoch 5", f"2 {elected}")
@@ -255,7 +261,8 @@ def test_a_second_win_of_a_term_is_another_server_even_if_the_time_goes_on(tmp_p
 
 
 KLOG = "I0324 TIME.000000       1 leaderelection.go:245] TEXT"
-TRIES, GETS = "attempting to acquire leader lease ns/a...", "successfully acquired lease ns/a"
+TRIES = "attempting to acquire leader lease ns/a..."
+GETS = "successfully acquired lease ns/a"
 
 
 @pytest.mark.sweep(quick=1)
@@ -320,7 +327,8 @@ def test_a_traceback_that_quotes_a_message_is_no_event(tmp_path: Path) -> None:
 
 
 def test_captions_name_the_servers(tmp_path: Path) -> None:
-    a, b = lines(PATRONI, f"1 {PROMOTED}", f"9 {DEMOTED}"), lines(PATRONI, f"20 {PROMOTED}")
+    a = lines(PATRONI, f"1 {PROMOTED}", f"9 {DEMOTED}")
+    b = lines(PATRONI, f"20 {PROMOTED}")
     captioned = f"==> a.log <==\n{a}==> b.log <==\n{b}"
     assert analyzed(tmp_path, captioned).trace.processes == ("a", "b")
 
@@ -339,7 +347,8 @@ def test_lines_without_times(tmp_path: Path) -> None:
 
 
 def test_a_journal_supplies_the_times(tmp_path: Path) -> None:
-    time, logs = re.compile(r"(?m)^(\S+) (\S+),(\d+)"), enumerate(real("patroni-paused"))
+    time = re.compile(r"(?m)^(\S+) (\S+),(\d+)")
+    logs = enumerate(real("patroni-paused"))
     journal = "".join(time.sub(rf"\1T\2.\3+00:00 db{number} patroni[9]:", log) for number, log in logs)
     assert analyzed(tmp_path, journal).exit_code == 1
 

@@ -27,7 +27,8 @@ def campaign(second: int, term: int, phase: str = "ELECTION") -> str:
     return f"{second} -LeaderElection3 {phase} round 0: submit vote requests at term {term} for conf"
 
 
-STANDS, YIELDS = role(1, "FOLLOWER", "CANDIDATE", 4), role(3, "CANDIDATE", "FOLLOWER", 5)
+STANDS = role(1, "FOLLOWER", "CANDIDATE", 4)
+YIELDS = role(3, "CANDIDATE", "FOLLOWER", 5)
 REFUSES = (
     "6 : Failed to recognize yew as leader for APPEND_ENTRIES since current leader is box (peerTerm = currentTerm = 7)"
 )

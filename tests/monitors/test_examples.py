@@ -12,7 +12,8 @@ from tracekit import Trace, read_trace
 from tracekit.protocols import Simulation, protocols
 
 EXAMPLES = DOCS / "examples/monitors"
-RAFT, COMMIT = "raft", "two-phase-commit"
+RAFT = "raft"
+COMMIT = "two-phase-commit"
 SPECIFICATIONS = {
     RAFT: runpy.run_path(str(EXAMPLES / "raft.py"))["Raft"],
     COMMIT: runpy.run_path(str(EXAMPLES / "two_phase_commit.py"))["TwoPhaseCommit"],

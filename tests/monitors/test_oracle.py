@@ -20,9 +20,13 @@ PAIRS = list(product(range(3), repeat=2))
 
 def draw_run(random: Random):
     """Rows; each row's past; each event's first and last row (None: never answered). Operations may overlap."""
-    rows, past, events, now = [], [], [], 0
+    rows = []
+    past = []
+    events = []
+    now = 0
     for row in range(random.randint(5, 14)):
-        process, kind = random.choice("abc"), random.choice(["internal", "receive", "receive", "invoke", "ok", "ok"])
+        process = random.choice("abc")
+        kind = random.choice(["internal", "receive", "receive", "invoke", "ok", "ok"])
         now += random.randint(0, 2)
         causes = [r for r in range(row) if rows[r]["process"] == process]
         sends = [r for r in range(row) if rows[r]["kind"] == "send"]
@@ -52,8 +56,10 @@ def test_verdict_longest_prefix_and_states(seed: int) -> None:
     random = Random(seed)
     rows, past, events = draw_run(random)
     steps = [random.sample(PAIRS, random.randint(2, 3)) for _ in events]
-    silent, starts = random.sample(PAIRS, random.choice([0, 0, 1, 2])), random.sample(range(3), random.randint(1, 2))
-    skew, own = random.choice([0, 1, 100]), random.random() < 0.5
+    silent = random.sample(PAIRS, random.choice([0, 0, 1, 2]))
+    starts = random.sample(range(3), random.randint(1, 2))
+    skew = random.choice([0, 1, 100])
+    own = random.random() < 0.5
     windows = [(rows[a]["time_ns"], inf if b is None else rows[b]["time_ns"] + skew) for a, b in events]
 
     class Automaton(Specification):

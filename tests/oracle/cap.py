@@ -91,7 +91,8 @@ def requests(rows: Sequence[Row]) -> list[str]:
 def _outcome(
     operation: Operation, group: Sequence[str], asked: int, heals: int, time: Mapping[int, int], patience: int
 ) -> str:
-    end, answer = operation.end, operation.answer
+    end = operation.end
+    answer = operation.answer
     if end is not None and end["kind"] == "info":
         at = end["true_time_ns"]
         waited = min(at, heals) - asked > patience
@@ -110,7 +111,8 @@ def stale(rows: Sequence[Row]) -> tuple[int, int]:
     done: dict[int, int] = {}
     for operation in operations(rows):
         if operation.end and operation.end["kind"] == "ok" and operation.end.get("value") is not None:
-            value, end = operation.end["value"], int(operation.end["true_time_ns"])
+            value = operation.end["value"]
+            end = int(operation.end["true_time_ns"])
             done[value] = min(done.get(value, end), end)
     writes = {o.rows[0]["value"]: o for o in operations(rows) if o.rows[0]["f"] == "write"}
     counts = [0, 0]

@@ -149,7 +149,8 @@ def _extensions(members: list[int], order: frozenset[tuple[int, int]]) -> Iterat
 def _strict_orders(n: int, po: frozenset[tuple[int, int]]) -> tuple[frozenset[tuple[int, int]], ...]:
     """Every strict partial order on 0..n-1 that contains po, fewest pairs first."""
     start = _closure(po)
-    seen, todo = {start}, [start]
+    seen = {start}
+    todo = [start]
     while todo:
         co = todo.pop()
         for a in range(n):

@@ -42,7 +42,8 @@ def premature(steps):
 
     A process that never delivers its own messages need not deliver them first.
     """
-    causes, pairs = _causes(steps), set()
+    causes = _causes(steps)
+    pairs = set()
     for process, messages in _first_deliveries(steps).items():
         own = {message for sender, action, message in steps if (sender, action) == (process, "send")}
         exempt = own if own.isdisjoint(messages) else set()

@@ -11,7 +11,8 @@ def lamport_condition_breaks(clock: list[int | None], before: set[tuple[int, int
     """Pairs a -> b whose timestamps do not grow (Lamport 1978, the Clock Condition)."""
     out = []
     for a, b in before:
-        first, second = clock[a], clock[b]
+        first = clock[a]
+        second = clock[b]
         if first is not None and second is not None and first >= second:
             out.append((a, b))
     return out
@@ -62,20 +63,24 @@ def recorded(
     sent: dict[Any, tuple[int, list[int]]] = {}
     out = []
     for number, row in enumerate(rows):
-        p, kind = row["process"], row["kind"]
+        p = row["process"]
+        kind = row["kind"]
         tick = int({"send": True, "receive": recorder.receive}.get(kind, recorder.internal))
         here = fault if fault and fault.row == number else Fault(number)
         if here.resets:
-            lamport[p], vector[p] = 0, [0] * len(processes)
+            lamport[p] = 0
+            vector[p] = [0] * len(processes)
         tick = tick if here.tick is None else here.tick
-        stamp, mine = lamport[p] + tick, list(vector[p])
+        stamp = lamport[p] + tick
+        mine = list(vector[p])
         if kind == "receive" and here.merges and row["message"] in sent:
             stamp = max(stamp, sent[row["message"]][0] + 1)
             mine = [max(a, b) for a, b in zip(mine, sent[row["message"]][1], strict=True)]
         mine[processes.index(p)] += tick
         if here.foresees is not None:
             mine[here.foresees] += 1
-        lamport[p], vector[p] = stamp, mine
+        lamport[p] = stamp
+        vector[p] = mine
         if kind == "send":
             sent[row["message"]] = stamp, mine
         out.append({**row, "lamport": stamp, "vclock": list(mine)})
@@ -86,7 +91,8 @@ def knows(rows: Sequence[Mapping[str, Any]], a: int, b: int, processes: tuple[st
     """Whether the vector of row a shows that a knows of row b, of another process: what a records in b's component is
     larger than b's own, or equal where b is the first of its process with that value."""
     c = processes.index(rows[b]["process"])
-    said, own = rows[a]["vclock"][c], rows[b]["vclock"][c]
+    said = rows[a]["vclock"][c]
+    own = rows[b]["vclock"][c]
     if rows[a]["process"] == rows[b]["process"] or said <= 0:
         return False
     earlier = [r for r in rows if r["process"] == rows[b]["process"] and r["seq"] < rows[b]["seq"]]

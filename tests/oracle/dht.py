@@ -37,7 +37,8 @@ def says(row: Row) -> str:
 def always_there(rows: Sequence[Row], node: int, begin: int, end: int) -> bool:
     """It said so before and after, and nothing else in between."""
     marks = at_node(rows, node)
-    before, after = [i for i in marks if i < begin][-1:], [i for i in marks if i > end][:1]
+    before = [i for i in marks if i < begin][-1:]
+    after = [i for i in marks if i > end][:1]
     within = [i for i in marks if begin <= i <= end]
     return bool(before and after) and {says(rows[i]) for i in (*before, *within, *after)} == {"member"}
 
@@ -45,7 +46,8 @@ def always_there(rows: Sequence[Row], node: int, begin: int, end: int) -> bool:
 def never_there(rows: Sequence[Row], node: int, begin: int, end: int) -> bool:
     """It had left or stopped before, and said nothing until after, though its process did something later."""
     marks = at_node(rows, node)
-    before, host = [i for i in marks if i < begin][-1:], host_of(rows, node)
+    before = [i for i in marks if i < begin][-1:]
+    host = host_of(rows, node)
     said = [i for i in before if says(rows[i]) in ("left", *STOPS)]
     quiet = not any("dht.node" in rows[i] for i in marks if begin <= i <= end)
     return bool(said) and quiet and any(row["process"] == host for row in rows[end + 1 :])
@@ -106,14 +108,16 @@ def puts(rows: Sequence[Row]) -> Iterator[tuple[Any, int]]:
 
 
 def short_of_copies(rows: Sequence[Row]) -> set[Any]:
-    held, hosts = copies(rows), {row["process"] for row in final_members(rows).values()}
+    held = copies(rows)
+    hosts = {row["process"] for row in final_members(rows).values()}
     return {key for key, replicas in puts(rows) if held[key] and len(held[key] & hosts) < min(replicas, len(hosts))}
 
 
 def lost(rows: Sequence[Row]) -> set[Any]:
     """Keys that nobody holds, although fewer hosts failed since the last copy was made than there should be copies,
     and some node was there all the while."""
-    held, found = copies(rows), set()
+    held = copies(rows)
+    found = set()
     for key, replicas in puts(rows):
         if held[key]:
             continue
@@ -128,7 +132,8 @@ def lost(rows: Sequence[Row]) -> set[Any]:
 
 def misplaced(rows: Sequence[Row]) -> set[int]:
     """Copies that were moved to a host although as many others as a key has copies had nearer nodes all the time."""
-    found, replicas = set(), max((replicas for _, replicas in puts(rows)), default=0)
+    found = set()
+    replicas = max((replicas for _, replicas in puts(rows)), default=0)
     for end, row in enumerate(rows):
         call = row.get("dht.call")
         begins = [i for i, r in enumerate(rows) if r["name"] == "dht.rebalance" and r["dht.call"] == call]

@@ -13,7 +13,8 @@ Row = dict[str, Any]
 
 def _past(rows: list[Row], row: Row) -> list[Row]:
     """The events that happen before one event."""
-    past, earlier_rows = [row], rows[: rows.index(row)]
+    past = [row]
+    earlier_rows = rows[: rows.index(row)]
     for earlier in reversed(earlier_rows):
         is_local = any(later["process"] == earlier["process"] for later in past)
         is_received = earlier["kind"] == "send" and any(later.get("message") == earlier["message"] for later in past)

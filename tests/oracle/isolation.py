@@ -135,7 +135,8 @@ def _weak(level: str, order: Sequence[Txn]) -> bool:
 
 def _sources(order: Sequence[Txn], reader: int, at: int) -> list[int | None]:
     """Whose version a read may have seen; -1: the initial one; None: its own."""
-    txn, key = order[reader], order[reader].steps[at][1]
+    txn = order[reader]
+    key = order[reader].steps[at][1]
     own = [step for step in txn.steps[:at] if step[0] != "r" and step[1] == key]
     alone = Txn("", 0, 0, "ok", [*own, txn.steps[at]])
     if own and own[-1][0] == "w":

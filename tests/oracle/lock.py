@@ -84,7 +84,8 @@ def _granted_again(spans: dict[tuple[str, int], tuple[int, int]], a: tuple[str, 
 
 
 def _together(a: tuple[int, int], b: tuple[int, int]) -> str:
-    (begin, end), (other, over) = a, b
+    begin, end = a
+    other, over = b
     if end < begin or over < other:
         return "perhaps"
     return "yes" if begin < over and other < end else "no"
@@ -144,7 +145,8 @@ def released_by_other(rows: list[Row]) -> str:
     latest: dict[str, bool] = {}
     answers = {"holds"}
     for row in rows:
-        holder, granted = row["lock.holder"], row["name"] == "lock.grant"
+        holder = row["lock.holder"]
+        granted = row["name"] == "lock.grant"
         if row["name"] == "lock.release" and not open_grants.get(holder):
             answers |= {"violated" if latest[name] else "unknown" for name, count in open_grants.items() if count}
         open_grants[holder] = open_grants.get(holder, 0) + 1 if granted else max(0, open_grants.get(holder, 0) - 1)

@@ -21,7 +21,8 @@ def happens_before(rows: list[Mapping[str, Any]], edges: list[tuple[int, int]]) 
 
 
 def _program(rows: list[Mapping[str, Any]], i: int, j: int) -> bool:
-    a, b = rows[i], rows[j]
+    a = rows[i]
+    b = rows[j]
     return a["process"] == b["process"] and a["process"] != "nemesis" and (a["seq"], i) < (b["seq"], j)
 
 
@@ -42,7 +43,9 @@ def message_edges(rows: list[Mapping[str, Any]]) -> list[tuple[int, int]]:
 
 def shortest(rows: list[Mapping[str, Any]], edges: list[tuple[int, int]], first: int, second: int) -> int | None:
     """The fewest messages on a chain from one event to another; None where there is no chain."""
-    level, reached, messages = {first}, {first}, 0
+    level = {first}
+    reached = {first}
+    messages = 0
     while level:
         closed = {j for i in level for j in range(len(rows)) if i == j or _program(rows, i, j)}
         if second in closed:

@@ -89,7 +89,8 @@ def _pasts(rows: Sequence[Row]) -> list[set[int]]:
         changed = False
         for i, before in enumerate(direct):
             whole = pasts[i].union(*(pasts[b] for b in before))
-            changed, pasts[i] = changed or whole != pasts[i], whole
+            changed = changed or whole != pasts[i]
+            pasts[i] = whole
     return pasts
 
 

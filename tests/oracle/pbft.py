@@ -92,7 +92,8 @@ def prepared_certificate(rows: Sequence[Row]) -> set[Any]:
     only those are judged who know how it began."""
     broken = set()
     for at in claims(rows, "commit"):
-        name, said = rows[at]["process"], about(rows[at])
+        name = rows[at]["process"]
+        said = about(rows[at])
         mine = [by for i, has, by, what in proposals(rows) if i < at and has == name and what == said]
         begun = said[0] == 0 or any(row["process"] == name for _, row in named(rows, "new_view"))
         led = {by for _, _, by, what in proposals(rows) if what[0] == said[0]}

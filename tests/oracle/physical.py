@@ -12,7 +12,8 @@ def rates(above: list[Point], below: list[Point]) -> tuple[Fraction, Fraction | 
 
     Eliminating c (Fourier and Motzkin) leaves one condition on a for each pair of an upper and a lower point.
     """
-    low, high = Fraction(0), None
+    low = Fraction(0)
+    high = None
     for ux, uy in above:
         for vx, vy in below:
             if ux == vx and uy < vy:

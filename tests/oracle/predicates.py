@@ -26,7 +26,8 @@ def possibly(cuts: set[Counts], holds: Callable[[Counts], bool]) -> set[Counts]:
 
 def definitely(cuts: set[Counts], holds: Callable[[Counts], bool]) -> bool:
     """Whether every sequence of consistent cuts, one event a step, from the first to the last meets one that does."""
-    first, last = min(cuts, key=sum), max(cuts, key=sum)
+    first = min(cuts, key=sum)
+    last = max(cuts, key=sum)
     avoided = {first} - {cut for cut in (first,) if holds(cut)}
     for size in range(sum(first) + 1, sum(last) + 1):
         avoided = {

@@ -44,12 +44,14 @@ class Run:
         self._resolve_snapshots()
 
     def _after(self, row: int, process: int, before: dict[str, Any] | None) -> dict[str, Any]:
-        fields, kind = self.trace.fields(row), Kind(self.trace.kind[row])
+        fields = self.trace.fields(row)
+        kind = Kind(self.trace.kind[row])
         state: dict[str, Any] = {"term": None, "role": None, "vote": None, "commit": None, "log": [], "members": None}
         if before is not None:
             state = {k: before[k] for k in state}
         if kind is Kind.RESTART:
-            state["role"], state["commit"] = "follower", None
+            state["role"] = "follower"
+            state["commit"] = None
         if "raft.term" in fields and fields["raft.term"] != state["term"]:
             state["vote"] = None
         for name in ("term", "role", "vote", "commit"):
@@ -87,8 +89,10 @@ class Run:
         wrote: dict[int, list[Entry]] = {}
         for row in sorted(self.states):
             s = self.states[row]
-            f, log = s["fields"], list(wrote.get(s["process"], []))
-            index, term = f.get("raft.snapshot_index"), f.get("raft.snapshot_term")
+            f = s["fields"]
+            log = list(wrote.get(s["process"], []))
+            index = f.get("raft.snapshot_index")
+            term = f.get("raft.snapshot_term")
             if index and not (len(log) >= index and log[index - 1][0] == term):
                 held = [o["log"][:index] for r, o in self.states.items() if r < row and _has(o["log"], index, term)]
                 self.unclear |= not held
@@ -98,7 +102,8 @@ class Run:
                 log = log[: f["raft.log_from"] - 1] + new
             s["log"] = wrote[s["process"]] = log
         for s in self.states.values():
-            index, term = s["fields"].get("raft.snapshot_index"), s["fields"].get("raft.snapshot_term")
+            index = s["fields"].get("raft.snapshot_index")
+            term = s["fields"].get("raft.snapshot_term")
             if index:
                 logs = {tuple(o["log"][:index]) for o in self.states.values() if _has(o["log"], index, term)}
                 self.unclear |= len(logs) > 1
@@ -212,9 +217,11 @@ def vote_up_to_date(run: Run) -> set[Hashable]:
 
 
 def leader_quorum(run: Run) -> set[Hashable]:
-    votes, broken = _votes(run), set()
+    votes = _votes(run)
+    broken = set()
     for (p, term), state in run.first_leading().items():
-        name, seen = run.trace.processes[p], run.upto(state["row"])
+        name = run.trace.processes[p]
+        seen = run.upto(state["row"])
         voters = {v for (v, t), c in votes.items() if t == term and c.get(name) in seen}
         for row in seen:
             f = run.states[row]["fields"]
@@ -318,7 +325,8 @@ def commit_current_term(run: Run) -> set[Hashable]:
 def commit_quorum(run: Run) -> set[Hashable]:
     broken: set[Hashable] = set()
     for s in _commits(run):
-        index, term = s["commit"], s["log"][s["commit"] - 1][0]
+        index = s["commit"]
+        term = s["log"][s["commit"] - 1][0]
         seen = [run.states[r] for r in run.upto(s["row"])]
         stored = {o["process"] for o in seen if len(o["log"]) >= index and o["log"][index - 1][0] == term}
         if not run.agree(s, stored):
@@ -367,7 +375,8 @@ def configuration_in_use(run: Run) -> set[Hashable]:
     won = [s for s in run.first_leading().values() if s["before"]]
     for s in [*won, *_commits(run)]:
         before = s["before"]
-        (old_at, old), (new_at, new) = run.latest(before["log"]), run.latest(s["log"])
+        old_at, old = run.latest(before["log"])
+        new_at, new = run.latest(s["log"])
         fits = before["members"] == old
         if (old_at, before["log"][:old_at]) != (new_at, s["log"][:new_at]):
             fits = fits or s["members"] == new or before["members"] == new
@@ -407,7 +416,8 @@ def snapshot_safety(run: Run) -> set[Hashable]:
 def _back(run: Run, row: int) -> int:
     """What a process had applied since it started, where it knew at least as much to be committed."""
     s = run.states[row]
-    applied, before = 0, s["before"]
+    applied = 0
+    before = s["before"]
     commit = before["commit"] or 0
     while before and before["kind"] is not Kind.RESTART:
         applied = max(applied, before["fields"].get("raft.apply_index", 0))

@@ -12,7 +12,8 @@ def own_times(spans: Mapping[int, tuple[int, int]], parent: Mapping[int, int], r
     From the end backwards: whoever is waited for, waits itself for a child from the moment on at which that one ended.
     """
     times: Counter[int] = Counter()
-    stack, left = [root], set(spans) - {root}
+    stack = [root]
+    left = set(spans) - {root}
     for tick in range(spans[root][1], spans[root][0], -1):
         while len(stack) > 1 and tick <= spans[stack[-1]][0]:
             stack.pop()

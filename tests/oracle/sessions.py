@@ -18,7 +18,10 @@ from itertools import chain, combinations, permutations, product
 
 from tests.oracle.causal import Op, Program, variants
 
-RYW, MR, MW, WFR = "ryw", "mr", "mw", "wfr"
+RYW = "ryw"
+MR = "mr"
+MW = "mw"
+WFR = "wfr"
 
 
 def satisfiable(program: Program, guarantees: frozenset[str]) -> bool:

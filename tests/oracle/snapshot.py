@@ -22,7 +22,8 @@ class World:
 
     def __init__(self, rows: list[Row], id: int, processes: tuple[str, ...], ended: bool) -> None:
         self.rows = sorted(rows, key=lambda r: (r["process"], r["seq"]))
-        self.id, self.processes = id, processes
+        self.id = id
+        self.processes = processes
         self.ended = ended and all(self.receipt(r) for r in self.rows if r["kind"] == "send")
         self.channels = list(permutations(processes, 2))
 
@@ -102,7 +103,8 @@ def _recorded_twice(world: World) -> Broken:
 
 
 def _first_marker(world: World, q: str) -> dict[str, bool]:
-    markers, record = world.of("marker", "receive", q), world.record(q)
+    markers = world.of("marker", "receive", q)
+    record = world.record(q)
     if not markers or (record and record["seq"] < markers[0]["seq"]):
         return {}
     proven = record is not None or world.records(q, "internal", "snapshot.record")
@@ -113,7 +115,8 @@ def _first_marker(world: World, q: str) -> dict[str, bool]:
 
 
 def _sending(world: World, p: str, q: str) -> dict[str, bool]:
-    markers, record = world.of("marker", "send", p, q), world.record(p)
+    markers = world.of("marker", "send", p, q)
+    record = world.record(p)
     found = {"two-markers": True} if len(markers) > 1 else {}
     if markers and (record is None or markers[0]["seq"] < record["seq"]):
         found["marker-before-recording"] = record is not None or world.records(p, "internal", "snapshot.record")
@@ -128,7 +131,8 @@ def _sending(world: World, p: str, q: str) -> dict[str, bool]:
 
 
 def _fifo(world: World, p: str, q: str) -> dict[str, bool]:
-    sent, received = world.of("marker", "send", p, q), world.of("marker", "receive", q, p)
+    sent = world.of("marker", "send", p, q)
+    received = world.of("marker", "receive", q, p)
     if not sent:
         return {}
     if not received:
@@ -136,7 +140,8 @@ def _fifo(world: World, p: str, q: str) -> dict[str, bool]:
         return {"marker-lost": world.records(q, "receive", "snapshot.marker")} if later else {}
     found = {}
     for send in world.sends(p, q):
-        before, receipt = send["seq"] < sent[0]["seq"], world.receipt(send)
+        before = send["seq"] < sent[0]["seq"]
+        receipt = world.receipt(send)
         if before and receipt is None and world.takes(q):
             found["message-lost"] = True
         elif before and receipt and receipt["seq"] > received[0]["seq"]:
@@ -147,7 +152,8 @@ def _fifo(world: World, p: str, q: str) -> dict[str, bool]:
 
 
 def _state(world: World, p: str, q: str) -> dict[str, bool]:
-    states, markers = world.of("channel_state", "internal", q, p), world.of("marker", "receive", q, p)
+    states = world.of("channel_state", "internal", q, p)
+    markers = world.of("marker", "receive", q, p)
     record = world.record(q)
     if not states:
         proven = world.records(q, "internal", "snapshot.channel_state")
@@ -169,7 +175,8 @@ def _state(world: World, p: str, q: str) -> dict[str, bool]:
 
 def _difference(world: World, state: Row, wanted: list[str], possible: list[str], ordered: bool) -> dict[str, bool]:
     """possible: messages that may have been in the channel as well."""
-    found, listed = {}, state["snapshot.messages"]
+    found = {}
+    listed = state["snapshot.messages"]
     known = {r["snapshot.item"] for r in world.rows if "snapshot.item" in r}
     lists = [
         r["snapshot.messages"] for r in world.rows if r["process"] == state["process"] and "snapshot.messages" in r
@@ -232,7 +239,8 @@ def colors(rows: list[Row], processes: tuple[str, ...]) -> Broken:
     found: Broken = {}
     for p, q in world.channels:
         for send in world.sends(p, q):
-            color, receipt = send["snapshot.color"], world.receipt(send)
+            color = send["snapshot.color"]
+            receipt = world.receipt(send)
             sender = _color(world, send)
             if color < sender:
                 found["white-after-recording", sender, (p, q), send["snapshot.item"]] = True

@@ -23,9 +23,11 @@ FIELDS: dict[str, list[Any]] = {
 
 def common(*runs: dict[str, list[dict[str, Any]]], seed: int = 0) -> dict[str, int]:
     """The common prefix of two runs, whose files interleave the processes differently."""
-    rng, orders = random.Random(seed), []
+    rng = random.Random(seed)
+    orders = []
     for run in runs:
-        builder, rest = TraceBuilder(), {process: iter(events) for process, events in run.items()}
+        builder = TraceBuilder()
+        rest = {process: iter(events) for process, events in run.items()}
         turns = [process for process, events in run.items() for _ in events]
         for process in rng.sample(turns, len(turns)):
             fields = {name: value for name, value in next(rest[process]).items() if value is not None}

@@ -95,7 +95,8 @@ def test_the_true_send_is_among_them_and_a_correct_run_is_silent(rows: list[Row]
     assert facts["receives"] == len(receives)
     if len(sent) == len(receives):
         assert "with no possible send by their timestamps" not in facts
-        one, several = facts.get("with one possible send", 0), facts.get("with several possible sends", 0)
+        one = facts.get("with one possible send", 0)
+        several = facts.get("with several possible sends", 0)
         assert one + several == len(receives), "narrowing never loses the true send"
         by_order = sum(len(oracle.possible(plain, i)[1]) == 1 for i in receives)
         assert one >= by_order

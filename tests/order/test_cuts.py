@@ -62,7 +62,8 @@ class TestAgainstAllCuts:
     def test_messages_of_a_cut(self, drawn: list[Row], data: st.DataObject) -> None:
         rows, hb, _, _ = prepared(drawn)
         at = any_cut(data, rows)
-        cut, inside = Cut.of(hb, at), oracle.members(rows, PROCESSES, at)
+        cut = Cut.of(hb, at)
+        inside = oracle.members(rows, PROCESSES, at)
         edges = order.message_edges(rows)
         assert {i for i in range(len(rows)) if i in cut} == inside
         pairs = lambda e: sorted(zip(e.sources.tolist(), e.targets.tolist(), strict=True))  # noqa: E731  used twice, here
@@ -80,7 +81,8 @@ class TestAgainstAllCuts:
     @given(executions(max_events=9), st.data())
     def test_all_cuts_between_two(self, drawn: list[Row], data: st.DataObject) -> None:
         rows, hb, _, consistent = prepared(drawn)
-        low, high = any_cut(data, rows), any_cut(data, rows)
+        low = any_cut(data, rows)
+        high = any_cut(data, rows)
         wanted = {c for c in consistent if oracle.below(low, c) and oracle.below(c, high)}
         found = list(consistent_cuts(Cut.of(hb, low), Cut.of(hb, high)))
         assert set(found) == wanted and len(found) == len(wanted)

@@ -45,7 +45,8 @@ def check_against_definition(rows: list[Row]) -> None:
     )
     assert hb.lamport(np.arange(n)).tolist() == oracle.lamport(rows, before)
     for i in range(n):
-        past, future = hb.past(i).tolist(), hb.future(i).tolist()
+        past = hb.past(i).tolist()
+        future = hb.future(i).tolist()
         assert set(past) == {j for j in range(n) if (j, i) in before}
         assert set(future) == {j for j in range(n) if (i, j) in before}
         for some in (past, future):
@@ -144,7 +145,8 @@ def test_networkx_has_the_same_relation(rows: list[Row]) -> None:
     graph = execution.happens_before.to_networkx()
     closure = nx.transitive_closure(graph)
     for i, j in product(range(len(rows)), repeat=2):
-        a, b = execution.trace.event(i), execution.trace.event(j)
+        a = execution.trace.event(i)
+        b = execution.trace.event(j)
         assert closure.has_edge(a, b) == bool(execution.happens_before.precedes(i, j))
 
 

@@ -76,7 +76,8 @@ def conditions(draw: st.DrawFn, rows: list[Row], depth: int = 2) -> tuple[str, M
     if kind == "pair":
         field = draw(st.sampled_from(sorted(VALUES)))
         operator = draw(st.sampled_from(sorted(OPERATORS) if field == "x.n" else ["==", "!="]))
-        a, b = draw(st.sampled_from(PROCESSES)), draw(st.sampled_from(PROCESSES))
+        a = draw(st.sampled_from(PROCESSES))
+        b = draw(st.sampled_from(PROCESSES))
         text = f'{field}["{a}"] {operator} {field}["{b}"]'
         return text, lambda state: compared(operator, state[a].get(field), state[b].get(field))
     first, means = draw(conditions(rows, depth=depth - 1))

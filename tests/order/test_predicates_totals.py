@@ -57,7 +57,8 @@ Meaning = Callable[[Small, Counts], int]
 def terms(draw: st.DrawFn) -> tuple[str, Meaning]:
     """One term: its text and, made independently, what it means."""
     kind = draw(st.sampled_from(["sum", "field", "all", "channel", "amount"]))
-    a, b = draw(st.sampled_from(PROCESSES)), draw(st.sampled_from(PROCESSES))
+    a = draw(st.sampled_from(PROCESSES))
+    b = draw(st.sampled_from(PROCESSES))
     if kind == "sum":
         return "sum(x.n)", lambda s, cut: sum(s.latest(cut, p, "x.n") for p in PROCESSES)
     if kind == "field":
@@ -79,7 +80,8 @@ def totals(draw: st.DrawFn) -> tuple[str, Meaning]:
     for _ in range(draw(st.integers(0, 2))):
         more, also = draw(terms())
         sign, factor = draw(st.sampled_from([("+", 1), ("-", -1), ("+ 2 *", 2), ("- 3 *", -3)]))
-        text, means = f"{text} {sign} {more}", _added(means, also, factor)
+        text = f"{text} {sign} {more}"
+        means = _added(means, also, factor)
     return text, means
 
 
@@ -194,7 +196,8 @@ class TestAgainstAllCuts:
     @examples(100)
     @given(executions(max_events=8), totals(), st.integers(0, 6), st.data())
     def test_clocks(self, rows: list[Row], total: tuple[str, Meaning], skew: int, data: st.DataObject) -> None:
-        rows, now = drawn_rows(rows, data), {p: data.draw(st.integers(0, 4)) for p in PROCESSES}
+        rows = drawn_rows(rows, data)
+        now = {p: data.draw(st.integers(0, 4)) for p in PROCESSES}
         read = data.draw(st.sampled_from(["time_ns", "time_ns", "true_time_ns"])) if skew == 0 else "time_ns"
         largest = 0
         for row in rows:
@@ -207,7 +210,8 @@ class TestAgainstAllCuts:
         clocks = [
             (i, j) for i, e in timed for j, f in timed if e["process"] != f["process"] and e[read] + skew < f[read]
         ]
-        plain, small = Small(rows), Small(rows, clocks)
+        plain = Small(rows)
+        small = Small(rows, clocks)
         execution = Execution(trace_of(rows))
         contradictory = any((j, i) in plain.before for i, j in clocks)
         number = data.draw(st.integers(-1, 3))
@@ -238,13 +242,15 @@ class TestAgainstAllCuts:
 
 def _ordered(small: Small, cut: Counts) -> bool:
     state = oracle.state(small.rows, PROCESSES, cut)
-    a, b = state["a"].get("x.n"), state["b"].get("x.n")
+    a = state["a"].get("x.n")
+    b = state["b"].get("x.n")
     return a is not None and b is not None and a <= 0 < b
 
 
 def _less(small: Small, cut: Counts) -> bool:
     state = oracle.state(small.rows, PROCESSES, cut)
-    a, b = state["a"].get("x.n"), state["b"].get("x.n")
+    a = state["a"].get("x.n")
+    b = state["b"].get("x.n")
     return a is not None and b is not None and bool(a < b)
 
 

@@ -85,7 +85,8 @@ def test_a_proof_may_pass_through_a_server(at_server: tuple[Any, Any], received:
 def test_refuted_exactly_if_an_effect_is_stamped_before_its_cause(search: Search) -> None:
     seen = set()
     for seed in search.trials(200):
-        rng, names = random.Random(seed), ["c1", "c2", "s1", "s2"]
+        rng = random.Random(seed)
+        names = ["c1", "c2", "s1", "s2"]
         offset = {name: rng.choice([0, 0, 30, 60]) for name in names}
         events = [{"process": name, "kind": "internal", "time_ns": offset[name]} for name in names]
         for number in range(1, 9):
@@ -144,7 +145,8 @@ def test_a_servers_wrong_clock_excuses_nothing() -> None:
 
 
 def test_staleness() -> None:
-    run, check = Run(bounds={"staleness_versions": 0}), "consistency.bounded-staleness"
+    run = Run(bounds={"staleness_versions": 0})
+    check = "consistency.bounded-staleness"
     assert judge(check, CORRECT, run).verdict is Verdict.HOLDS
     own = [*call("behind", 60, "write", 3), *call("behind", 70, "read", result=2)]
     result = judge(check, [*CORRECT, *own], run)
@@ -174,10 +176,13 @@ def test_durability(reader: str, expected: Verdict) -> None:
 
 def run_with_wrong_clocks(rng: random.Random, model: str) -> list[Event]:
     """A correct object whose clients call it in turn. Their clocks are far apart, and a message proves it."""
-    offset, state = {"ahead": 1000, "behind": 0, "third": rng.choice([0, 500, 2000])}, list[int]()
+    offset = {"ahead": 1000, "behind": 0, "third": rng.choice([0, 500, 2000])}
+    state: list[int] = []
     events = [*PROOF]
     for number in range(2, 14):
-        client, at, value = rng.choice(list(offset)), 20 * number, rng.choice([number, number, 1])
+        client = rng.choice(list(offset))
+        at = 20 * number
+        value = rng.choice([number, number, 1])
         if rng.random() < 0.5:
             state.append(value)
             events += call(client, at + offset[client], "write" if model == "register" else "enqueue", value)

@@ -77,10 +77,15 @@ def test_sqlite_is_serializable(name: str) -> None:
 @pytest.mark.parametrize("name", WORKLOADS)
 def test_each_workload_tells_the_levels_apart(name: str, level: str, code: int, postgres: PostgresCluster) -> None:
     """c2 runs whole transactions after each read of c1, unless c1 holds a lock that c2 might wait for."""
-    workload, database, supply = WORKLOADS[name], created(postgres.url, level), Supply(5, seed=1)
+    workload = WORKLOADS[name]
+    database = created(postgres.url, level)
+    supply = Supply(5, seed=1)
     history = History(Run(model=workload.model, claims=claims("postgresql", "repeatable-read", workload.model)))
-    slow, fast, client = workload.script(supply), workload.script(supply), database.connect(WAIT_LIMIT_S)
-    c1, c2 = Session("c1", history, lambda: client), Session("c2", history, partial(database.connect, WAIT_LIMIT_S))
+    slow = workload.script(supply)
+    fast = workload.script(supply)
+    client = database.connect(WAIT_LIMIT_S)
+    c1 = Session("c1", history, lambda: client)
+    c2 = Session("c2", history, partial(database.connect, WAIT_LIMIT_S))
     read = client.read_list
 
     def overtaken(key: str) -> list[int]:

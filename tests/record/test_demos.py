@@ -25,7 +25,8 @@ def test_the_page_has_each_demo() -> None:
 def test_a_story(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     require(name)
     story = STORIES[name]
-    code, output = tracekit("record", "demo", name), capsys.readouterr()
+    code = tracekit("record", "demo", name)
+    output = capsys.readouterr()
     assert code == 0, output.err + output.out
     quotes = re.findall(r'"(.+?)"', story)
     assert quotes and list(Path(f"{name}-demo").glob("*.html"))

@@ -50,7 +50,8 @@ def test_nothing_stays_on_a_pooled_connection(driver: str, postgres: PostgresClu
     require("pgbouncer")
     with PgBouncer(postgres) as pool, psycopg.connect(pool.url, autocommit=True, prepare_threshold=None) as other:
         other.execute("PREPARE mine AS SELECT 1")
-        before, url = state(), pool.url.replace("postgresql:", f"postgresql+{driver}:")
+        before = state()
+        url = pool.url.replace("postgresql:", f"postgresql+{driver}:")
         assert tracekit("record", "postgres", "--url", url, *SHORT, "--rate=0", "--then=analyze") == 0
         assert {event["kind"] for event in events(read_trace("history.parquet"))} == {"invoke", "ok"}
         with closing(Database(url, "repeatable-read").connect(7)) as client:
@@ -101,7 +102,8 @@ def all_keys(client: Any) -> Any:
 @pytest.mark.parametrize("system", [etcd.SYSTEM, redis.SYSTEM, zookeeper.SYSTEM], ids=lambda system: system.name)
 def test_keys_are_deleted_even_after_ctrl_c(system: System) -> None:
     require(system.name)
-    history, said = History(Run()), []
+    history = History(Run())
+    said = []
 
     def interrupt(event: Any, number: int) -> None:
         if number == 600:  # There are more keys by now than fit in one of etcd's transactions.
@@ -110,7 +112,8 @@ def test_keys_are_deleted_even_after_ctrl_c(system: System) -> None:
     history.listener = interrupt
     with system.cluster(1) as cluster, closing(system.connect(Target(cluster.endpoint("n1"), 10))) as other:
         other.write("k1", 7)
-        before, load = all_keys(other), Load(WORKLOADS["register"], 3, 1000, 0, WAIT_LIMIT_S, 10)
+        before = all_keys(other)
+        load = Load(WORKLOADS["register"], 3, 1000, 0, WAIT_LIMIT_S, 10)
         with interruptible(), pytest.raises(KeyboardInterrupt):
             record(Plan(system, load, [cluster.endpoint("n1")]), history, said.append)
         assert all_keys(other) == before and other.read("k1") == 7
@@ -118,7 +121,9 @@ def test_keys_are_deleted_even_after_ctrl_c(system: System) -> None:
 
 
 def test_a_late_read_does_not_see_the_deletion_and_a_failed_deletion_is_reported(monkeypatch) -> None:
-    data, deleted, readers = {}, threading.Event(), []
+    data = {}
+    deleted = threading.Event()
+    readers = []
 
     class Store:
         write = data.__setitem__
@@ -140,7 +145,9 @@ def test_a_late_read_does_not_see_the_deletion_and_a_failed_deletion_is_reported
                 deleted.wait(0.01)
 
     monkeypatch.setattr(Trial, "run", run_until_a_read_hangs)
-    history, said, load = History(Run()), [], Load(WORKLOADS["register"], 1, 1, 0, 0, WAIT_LIMIT_S)
+    history = History(Run())
+    said = []
+    load = Load(WORKLOADS["register"], 1, 1, 0, 0, WAIT_LIMIT_S)
     record(Plan(System("store", "", lambda target: Store()), load, ["here"]), history, said.append)
     assert [event["kind"] for event in events(history.trace())] == ["invoke", "ok", "invoke"]
     assert said[-1] == f"the keys {history.prefix}* may remain on here: OSError: disk full"

@@ -245,7 +245,8 @@ def capped_receiver(path: Path, total: int) -> Iterator[tuple[int, subprocess.Po
 @pytest.mark.slow
 def test_a_request_just_past_the_limit_is_refused(tmp_path: Path) -> None:
     refusal = (413, "the request is larger than 64 MiB; export smaller batches")
-    fits, too_large = request(1, MAX_REQUEST_BYTES), request(2, MAX_REQUEST_BYTES + 1)
+    fits = request(1, MAX_REQUEST_BYTES)
+    too_large = request(2, MAX_REQUEST_BYTES + 1)
     with capped_receiver(tmp_path / "spans.pb", receiving.MAX_TOTAL_BYTES) as (port, _):
         assert exchange(port, fits, PROTOBUF)[0] == 200
         assert exchange(port, gzip.compress(fits, 1), PROTOBUF, Content_Encoding="gzip")[0] == 200

@@ -41,7 +41,8 @@ def listening_hosts(cluster: Cluster) -> set[str]:
 
 
 def assert_holds(system: System, cluster: Cluster, workload: Workload) -> None:
-    history, endpoints = History(Run(model=workload.model)), [cluster.endpoint(node) for node in cluster.nodes]
+    history = History(Run(model=workload.model))
+    endpoints = [cluster.endpoint(node) for node in cluster.nodes]
     clients = sessions(system, [Target(endpoint, 10, {}, endpoints) for endpoint in endpoints], history, 3)
     with running(clients, workload, keys=2, rate=500, grace=WAIT_LIMIT_S):
         cluster.wait_for("answers", lambda: history.outcomes["ok"] >= 20)
@@ -62,7 +63,8 @@ def test_workloads_and_faults(system: System) -> None:
         assert sys.platform != "linux" or listening_hosts(cluster) == {"0100007F"}
         for workload in system.workloads.values():
             assert_holds(system, cluster, workload)
-        nemesis, old = Nemesis(cluster, History(Run()), print), cluster.leader()
+        nemesis = Nemesis(cluster, History(Run()), print)
+        old = cluster.leader()
         with nemesis.partition(old):
             nemesis.fail_over(old)
             others = cluster.others(old)
@@ -91,7 +93,8 @@ def test_a_command_that_times_out_is_unknown_and_takes_effect_once() -> None:
 def test_a_redis_cluster_is_followed_to_the_node_with_the_key() -> None:
     require("redis")
     with ShardedRedis() as cluster:
-        history, endpoint = History(Run()), cluster.endpoint("n1")
+        history = History(Run())
+        endpoint = cluster.endpoint("n1")
         history.prefix = ""
         session = Session("c1", history, partial(redis.connect, Target(endpoint, WAIT_LIMIT_S)))
         outcome = session.perform(Call("write", "x", 1))

@@ -50,7 +50,8 @@ class Unreliable(VersionedClient):
 
 def judged(name: str, seed: int, loses: float = 0) -> Result:
     supply = Supply(2, seed)
-    history, store = History(Run(model=WORKLOADS[name].model)), Unreliable(loses, supply.random)
+    history = History(Run(model=WORKLOADS[name].model))
+    store = Unreliable(loses, supply.random)
     scripts = {Session(f"c{n}", history, lambda: store): WORKLOADS[name].script(supply) for n in range(3)}
     calls = {session: next(script) for session, script in scripts.items()}
     for session in supply.random.choices(list(scripts), k=120):

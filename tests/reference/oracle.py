@@ -57,7 +57,8 @@ class Replay:
 
     def _step(self, row: dict[str, Any]) -> None:
         node = row["process"]
-        before, log = dict(self.state[node]), list(self.logs[node])
+        before = dict(self.state[node])
+        log = list(self.logs[node])
         new = {k.removeprefix("raft."): v for k, v in row.items() if k.startswith("raft.")}
         kept = ("term", "role", "vote", "commit", "voters", "voters_outgoing", "effective")
         self.state[node].update({k: new[k] for k in kept if k in new})
@@ -76,7 +77,9 @@ class Replay:
 
     def _snapshot(self, row: dict[str, Any], node: str, before: dict[str, Any], new: dict[str, Any]) -> None:
         """A snapshot stands for what is committed up to its last entry, and never takes a server back."""
-        index, term, log = new["snapshot_index"], new["snapshot_term"], self.logs[node]
+        index = new["snapshot_index"]
+        term = new["snapshot_term"]
+        log = self.logs[node]
         covered = [self.committed.get(place) for place in range(1, index + 1)]
         same = self.snapshots.setdefault(index, (term, new["snapshot_digest"])) == (term, new["snapshot_digest"])
         last = covered[-1]
@@ -111,7 +114,8 @@ class Replay:
     def _rules(
         self, row: dict[str, Any], node: str, before: dict[str, Any], log: list[Any], new: dict[str, Any]
     ) -> Iterator[tuple[str, bool]]:
-        state, after = self.state[node], self.logs[node]
+        state = self.state[node]
+        after = self.logs[node]
         yield from self._configuration_rules(before, state, log, after, new)
         if "last_index" in new:
             last = after[-1][0] if after else 0
@@ -138,7 +142,9 @@ class Replay:
             yield "applied-from-log", after[new["apply_index"] - 1] != entry or new["apply_index"] > state["commit"]
 
     def _commit_rules(self, node: str, state: dict[str, Any], old: dict[str, Any]) -> Iterator[tuple[str, bool]]:
-        log, index, before = self.logs[node], state["commit"], old.get("commit", 0)
+        log = self.logs[node]
+        index = state["commit"]
+        before = old.get("commit", 0)
         yield "commit-in-log", index > len(log)
         for place, entry in enumerate(log[before:index], before + 1):
             yield "committed-once", self.committed.setdefault(place, entry) != entry

@@ -23,7 +23,8 @@ from tracekit.analysis.whole import analyze
 from tracekit.protocols import NETWORKS, Simulation, protocols
 from tracekit.results import Verdict
 
-TWO, THREE = protocols()["two-phase-commit"], protocols()["three-phase-commit"]
+TWO = protocols()["two-phase-commit"]
+THREE = protocols()["three-phase-commit"]
 BOTH = {"two-phase-commit": TWO, "three-phase-commit": THREE}
 MEMBERS = ("n1", "n2", "n3")
 ALL = ("k1", "k2", "k3")
@@ -343,7 +344,8 @@ def blocked_while_up(name: str, seed: int) -> int:
     result = analyze(trace, check=["atomic-commit.blocking"])
     blocking = next(c for c in result.checks if c.check == "atomic-commit.blocking")
     crashes = {(r["process"], r["true_time_ns"]) for r in rows_of(trace) if r["kind"] == "crash"}
-    times, longest = trace.get("true_time_ns"), 0
+    times = trace.get("true_time_ns")
+    longest = 0
     assert times is not None
     for window in blocking.facts["longest"]:
         first, last = (times.values[trace.find(window[end])] for end in ("from", "to"))

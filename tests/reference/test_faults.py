@@ -179,7 +179,8 @@ def test_a_paused_process_does_nothing_and_loses_nothing() -> None:
     paused = [row for row in rows if row.get("name") == "fault.pause"]
     assert paused
     for row in paused:
-        begin, end = row["true_time_ns"], row["true_time_ns"] + row["fault.service_ns"]
+        begin = row["true_time_ns"]
+        end = row["true_time_ns"] + row["fault.service_ns"]
         inside = [r for r in rows if r["process"] == row["fault.process"] and begin < r["true_time_ns"] < end]
         assert inside == []
     assert not trace.is_kind(Kind.CRASH).any()

@@ -36,7 +36,8 @@ from tracekit.analysis.whole import analyze
 from tracekit.protocols import NETWORKS, Simulation, protocols
 from tracekit.results import Verdict
 
-LOCK, LAMPORT = protocols()["lock"], protocols()["lamport-mutex"]
+LOCK = protocols()["lock"]
+LAMPORT = protocols()["lamport-mutex"]
 RARE = {"storage-forgets-token": (4, 1000), "extend-after-expiry": (2, 1000), "no-fencing": (2, 300)}
 """Bugs that need a pause at the right moment: a seed and a length of the run that bring it."""
 MUTANTS = [(p, m.name, m.caught_by) for p in (LOCK, LAMPORT) for m in p.mutants]
@@ -192,7 +193,8 @@ def test_a_client_that_crashed_knows_nothing_of_its_lock_and_uses_new_numbers() 
 
 
 def test_the_storage_refuses_an_older_token_also_after_a_restart() -> None:
-    storage, stable = Storage(), Stable()
+    storage = Storage()
+    stable = Stable()
     storage.on_start(stable)
     for effect in storage.on_message(0, "b", Write(1, "l", 8)):
         if isinstance(effect, Persist):

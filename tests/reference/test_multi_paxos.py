@@ -192,7 +192,8 @@ def test_a_restart_goes_on_from_the_checkpoint_and_the_log() -> None:
 
 
 def test_the_digest_is_of_the_state_and_not_of_the_way_there() -> None:
-    first, second = Machine(), Machine()
+    first = Machine()
+    second = Machine()
     commands = [Command("c1", 1, "write", "a", "1"), Command("c2", 1, "write", "b", "2")]
     digests = []
     for machine, order in ((first, commands), (second, commands[::-1])):

@@ -87,7 +87,8 @@ def ordered(node: PbftNode, sequence: int, request: Request | None = None, view:
 
 
 def test_4_2_a_backup_prepares_what_the_primary_proposes_and_nothing_else() -> None:
-    request, said = write(1), proposal(1)
+    request = write(1)
+    said = proposal(1)
     assert sent(hear(replica(), ("n1", PrePrepare(said, request))), Prepare) == [Prepare(said)]
     refused = [
         ("n3", PrePrepare(said, request)),  # not the primary
@@ -107,7 +108,8 @@ def test_4_2_one_pre_prepare_for_a_view_and_a_sequence_number() -> None:
 
 
 def test_4_2_prepared_takes_prepares_from_different_backups() -> None:
-    node, said = replica(), proposal(1)
+    node = replica()
+    said = proposal(1)
     early = hear(node, ("n1", PrePrepare(said, write(1))), ("n1", Prepare(said)), ("n2", Prepare(said)))
     assert sent(early, Commit) == [], "the primary's does not count, nor does one's own a second time"
     assert sent(hear(node, ("n3", Prepare(said))), Commit) == [Commit(said)]
@@ -152,7 +154,8 @@ def test_4_3_a_checkpoint_is_stable_with_messages_of_a_quorum_and_moves_the_wate
 
 
 def test_4_4_who_is_behind_takes_over_a_proven_state() -> None:
-    node, late = replica(), replica("n3")
+    node = replica()
+    late = replica("n3")
     for n in range(1, CHECKPOINT + 1):
         ordered(node, n)
     hear(node, *((name, Checkpoint(CHECKPOINT, node.machine.digest)) for name in ("n1", "n4")))
@@ -177,7 +180,8 @@ class TestViewChanges:
         assert sent(hear(node, ("n1", PrePrepare(proposal(3), write(3)))), Prepare) == [], "it takes part in no view"
 
     def test_f_plus_1_view_changes_are_enough_to_join(self) -> None:
-        node, change = replica("n3"), ViewChange(2, self.nothing, ())
+        node = replica("n3")
+        change = ViewChange(2, self.nothing, ())
         assert sent(hear(node, ("n1", change)), ViewChange) == []
         assert [c.view for c in sent(hear(node, ("n4", change)), ViewChange)] == [2]
 
@@ -201,7 +205,9 @@ class TestViewChanges:
 
     def test_a_request_of_which_only_the_digest_is_known_is_asked_for(self) -> None:
         """Even by a replica that restarts when it is prepared."""
-        node, stable, said = replica("n4"), process.Stable(), proposal(2, view=5)
+        node = replica("n4")
+        stable = process.Stable()
+        said = proposal(2, view=5)
         told = [("n2", self.new_view()), *((name, Prepare(said)) for name in ("n1", "n3"))]
         done = hear(node, *told)
         assert said not in [commit.proposal for commit in sent(done, Commit)]
@@ -212,7 +218,8 @@ class TestViewChanges:
         for effect in done:
             if isinstance(effect, Persist):
                 stable.write(*effect)
-        again, null = replica("n4", stable), Proposal(5, 1, NO_OP)
+        again = replica("n4", stable)
+        null = Proposal(5, 1, NO_OP)
         commits = [(name, Commit(one)) for one in (null, said) for name in ("n1", "n2", "n3")]
         backups = [(name, Prepare(null)) for name in ("n1", "n3")]
         assert executed(hear(again, *backups, *commits)) == [NO_OP], "it must not take the other for null"
@@ -226,7 +233,8 @@ class TestViewChanges:
 
 
 def test_a_restart_goes_on_with_what_was_said() -> None:
-    stable, node = process.Stable(), replica()
+    stable = process.Stable()
+    node = replica()
     for effect in hear(node, ("n1", PrePrepare(proposal(1), write(1))), ("n3", Prepare(proposal(1)))):
         if isinstance(effect, Persist):
             stable.write(*effect)

@@ -39,7 +39,8 @@ def test_a_correct_run_holds(name: str, network: str) -> None:
 @pytest.mark.parametrize("name", NAMES)
 @pytest.mark.parametrize("operations", [0, 1])
 def test_a_tiny_run_holds(name: str, operations: int) -> None:
-    nodes, network = protocols()[name].minimum_nodes, protocols()[name].networks[0]
+    nodes = protocols()[name].minimum_nodes
+    network = protocols()[name].networks[0]
     simulation = Simulation(nodes, 1, network, operations=operations, clients=1)
     result = analyze(protocols()[name].simulate(simulation, None))
     assert result.exit_code == 0 or (not operations and is_only_untested(result)), result

@@ -59,7 +59,9 @@ def leader(*terms: int, members: Sequence[str] = MEMBERS, committed: bool = True
 
 def stores(server: RaftNode, *others: str, now: int = 0) -> list[Any]:
     """Followers acknowledge the leader's whole log and its latest round; what it then sends."""
-    match, number, out = server.log.last_index, server.round, []
+    match = server.log.last_index
+    number = server.round
+    out = []
     for other in others:
         out += sent(server.on_message(now, other, AppendEntriesResponse(server.term, True, match=match, round=number)))
     return out

@@ -39,13 +39,15 @@ def test_clocks_follow_their_definitions(seed: int) -> None:
             assert "lamport" not in row
             assert "vclock" not in row
             continue
-        clock, own = lamport.get(name, 0), vector.get(name, [0] * len(place))
+        clock = lamport.get(name, 0)
+        own = vector.get(name, [0] * len(place))
         if row["kind"] == "receive":
             theirs, their_vector = sent[row["message"]]
             clock = max(clock, theirs)
             own = [max(a, b) for a, b in zip(own, their_vector, strict=True)]
         own = [value + (i == place[name]) for i, value in enumerate(own)]
-        lamport[name], vector[name] = clock + 1, own
+        lamport[name] = clock + 1
+        vector[name] = own
         recorded = row["vclock"] + [0] * (len(place) - len(row["vclock"]))
         assert (row["lamport"], recorded) == (clock + 1, own)
         if row["kind"] == "send":

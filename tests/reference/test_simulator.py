@@ -48,7 +48,9 @@ class Scripted:
         message: Callable[[str, Any], Sequence[Effect]] = lambda sender, message: [],
         timer: Callable[[int, str], Sequence[Effect]] = lambda now, name: [],
     ) -> None:
-        self.start, self.message, self.timer = start, message, timer
+        self.start = start
+        self.message = message
+        self.timer = timer
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
         return self.start(stable)
@@ -135,7 +137,8 @@ def test_timers_fire_once_at_their_time_and_can_be_moved_and_cancelled() -> None
 def test_a_timer_runs_on_the_clock_of_its_process() -> None:
     seen: list[int] = []
     lab = Lab(a=Scripted(start_with(SetTimer("t", 1000)), timer=lambda now, name: told(seen, now)))
-    lab.hosts["a"].rate, lab.hosts["a"].offset_ns = 2.0, 7
+    lab.hosts["a"].rate = 2.0
+    lab.hosts["a"].offset_ns = 7
     lab.rows()
     assert lab.simulator.now == 500
     assert seen == [1007]

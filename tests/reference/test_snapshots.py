@@ -17,7 +17,8 @@ from tracekit.protocols import NETWORKS, Simulation, protocols
 from tracekit.results import Verdict
 from tracekit.trace.parquet import to_table
 
-CHANDY_LAMPORT, LAI_YANG = protocols()["chandy-lamport"], protocols()["lai-yang"]
+CHANDY_LAMPORT = protocols()["chandy-lamport"]
+LAI_YANG = protocols()["lai-yang"]
 BOTH = {"chandy-lamport": CHANDY_LAMPORT, "lai-yang": LAI_YANG}
 MUTANTS = [(name, mutant.name) for name, protocol in BOTH.items() for mutant in protocol.mutants]
 

@@ -77,8 +77,10 @@ def server() -> AbdNode:
 
 
 def test_a_server_adopts_newer_values_only_and_acknowledges_all() -> None:
-    node, operation = server(), Operation("c9", 1)
-    newer, older = Versioned(Tag(2, "c1"), "7"), Versioned(Tag(1, "c2"), "8")
+    node = server()
+    operation = Operation("c9", 1)
+    newer = Versioned(Tag(2, "c1"), "7")
+    older = Versioned(Tag(1, "c2"), "8")
     first = node.on_message(0, "n2", Update(operation, "x", newer))
     second = node.on_message(0, "n2", Update(operation, "x", older))
     assert sent(first) == [Acknowledge(operation, newer.tag)]
@@ -88,7 +90,8 @@ def test_a_server_adopts_newer_values_only_and_acknowledges_all() -> None:
 
 
 def test_what_was_acknowledged_survives_a_crash() -> None:
-    node, operation = server(), Operation("c9", 1)
+    node = server()
+    operation = Operation("c9", 1)
     new = Versioned(Tag(2, "c1"), "7")
     step = node.on_message(0, "n2", Update(operation, "x", new))
     assert isinstance(step[0], Persist), "stable before the acknowledgement"
@@ -100,7 +103,8 @@ def test_what_was_acknowledged_survives_a_crash() -> None:
 
 
 def test_a_reader_writes_back_the_newest_value_of_a_majority_before_it_answers() -> None:
-    node, operation = server(), Operation("c1", 1)
+    node = server()
+    operation = Operation("c1", 1)
     assert sent(node.on_message(0, "c1", read("x", 1))) == [Query(operation, "x")] * 2
     newest = Versioned(Tag(4, "c2"), "9")
     round_two = node.on_message(0, "n2", Answer(operation, newest))
@@ -109,7 +113,8 @@ def test_a_reader_writes_back_the_newest_value_of_a_majority_before_it_answers()
 
 
 def test_a_writer_takes_the_next_tag_after_the_newest_of_a_majority() -> None:
-    node, operation = server(), Operation("c1", 1)
+    node = server()
+    operation = Operation("c1", 1)
     node.on_message(0, "c1", write("x", "5", 1))
     step = node.on_message(0, "n2", Answer(operation, Versioned(Tag(4, "c2"), "9")))
     tag = Tag(5, "c1")
@@ -118,7 +123,8 @@ def test_a_writer_takes_the_next_tag_after_the_newest_of_a_majority() -> None:
 
 
 def test_an_acknowledgement_of_another_value_does_not_count() -> None:
-    node, operation = server(), Operation("c1", 1)
+    node = server()
+    operation = Operation("c1", 1)
     node.on_message(0, "c1", write("x", "5", 1))
     node.on_message(0, "n2", Answer(operation, INITIAL))
     assert sent(node.on_message(0, "n2", Acknowledge(operation, Tag(1, "c2")))) == []
@@ -134,7 +140,8 @@ def test_a_repeated_request_asks_only_those_again_who_have_not_answered() -> Non
 
 
 def test_a_write_that_had_its_tag_before_a_crash_keeps_it() -> None:
-    node, operation = server(), Operation("c1", 1)
+    node = server()
+    operation = Operation("c1", 1)
     steps = [
         node.on_message(0, "c1", write("x", "5", 1)),
         node.on_message(0, "n2", Answer(operation, Versioned(Tag(4, "c2"), "9"))),
@@ -170,7 +177,8 @@ def test_a_request_that_is_repeated_is_one_update_and_is_answered_twice(make: ty
 
 @pytest.mark.parametrize("make", [CausalReplica, EventualReplica, Server])
 def test_anti_entropy_brings_what_the_mail_lost(make: type[Replica]) -> None:
-    one, two = restarted(make, "n1"), restarted(make, "n2")
+    one = restarted(make, "n1")
+    two = restarted(make, "n2")
     steps = [one.on_message(0, "c1", write("x", str(i), i)) for i in (1, 2, 3)]
     two.on_message(0, "n1", updates_of(steps[0]))
     ask = next(e for e in two.on_timer(0, "anti-entropy") if isinstance(e, Send))
@@ -208,7 +216,8 @@ def test_an_update_waits_for_all_that_its_origin_had_seen() -> None:
 
 
 def test_updates_of_one_origin_take_effect_in_its_order() -> None:
-    one, two = restarted(CausalReplica, "n1"), restarted(CausalReplica, "n2")
+    one = restarted(CausalReplica, "n1")
+    two = restarted(CausalReplica, "n2")
     first, second = (updates_of(one.on_message(0, "c1", write("x", str(i), i))) for i in (1, 2))
     two.on_message(0, "n1", second)
     assert two.read("x") is None
@@ -217,7 +226,8 @@ def test_updates_of_one_origin_take_effect_in_its_order() -> None:
 
 
 def test_of_concurrent_writes_the_same_one_stays_everywhere() -> None:
-    one, two = restarted(CausalReplica, "n1"), restarted(CausalReplica, "n2")
+    one = restarted(CausalReplica, "n1")
+    two = restarted(CausalReplica, "n2")
     a = updates_of(one.on_message(0, "c1", write("x", "1", 1)))
     b = updates_of(two.on_message(0, "c2", write("x", "2", 1, "c2")))
     two.on_message(0, "n1", a)
@@ -227,7 +237,8 @@ def test_of_concurrent_writes_the_same_one_stays_everywhere() -> None:
 
 def test_a_write_is_later_than_all_that_its_replica_had_seen_and_with_machine_clocks_it_need_not_be() -> None:
     for make, stays in ((CausalReplica, "2"), (SkewedLastWriter, "1")):
-        one, two = restarted(make, "n1"), restarted(make, "n2")
+        one = restarted(make, "n1")
+        two = restarted(make, "n2")
         two.on_message(0, "n1", updates_of(one.on_message(10**9, "c1", write("x", "1", 1))))
         two.on_message(0, "c2", write("x", "2", 1, "c2"))
         assert two.read("x") == stays
@@ -237,7 +248,8 @@ def test_a_write_is_later_than_all_that_its_replica_had_seen_and_with_machine_cl
 
 
 def test_a_backup_passes_a_write_on_and_answers_when_the_primary_has_it() -> None:
-    primary, backup = restarted(Server, "n1"), restarted(Server, "n2")
+    primary = restarted(Server, "n1")
+    backup = restarted(Server, "n2")
     request = write("x", "5", 1)
     assert sent(backup.on_message(0, "c1", request)) == [Forward(request.command)]
     step = primary.on_message(0, "n2", Forward(request.command))
@@ -249,7 +261,8 @@ def test_a_backup_passes_a_write_on_and_answers_when_the_primary_has_it() -> Non
 
 
 def test_a_backup_applies_the_log_without_gaps() -> None:
-    primary, backup = restarted(Server, "n1"), restarted(Server, "n2")
+    primary = restarted(Server, "n1")
+    backup = restarted(Server, "n2")
     first, second = (updates_of(primary.on_message(0, "c1", write("x", str(i), i))) for i in (1, 2))
     backup.on_message(0, "n1", second)
     assert backup.read("x") is None
@@ -272,7 +285,8 @@ def test_a_removal_takes_away_only_what_it_has_observed() -> None:
 
 
 def test_a_removal_that_comes_before_its_add_needs_a_tombstone() -> None:
-    held, forgetful = ObservedRemoveSet(), ForgetfulSet()
+    held = ObservedRemoveSet()
+    forgetful = ForgetfulSet()
     for kind in (held, forgetful):
         kind.remove(("a#1",))
         kind.add("a#1", "7")

@@ -25,7 +25,8 @@ from tracekit.results import Verdict
 from tracekit.trace.schema import Kind
 
 PAGE = (Path(__file__).parents[2] / "docs/guides/simulating.md").read_text()
-X, Y = Span(0, 0), Span(1, 1)
+X = Span(0, 0)
+Y = Span(1, 1)
 
 
 @pytest.mark.sweep(quick=2)
@@ -59,8 +60,10 @@ def test_a_mutant_shows_its_anomaly_and_keeps_a_weaker_level(name: str) -> None:
 
 
 def test_the_older_waits_the_younger_dies_and_a_late_copy_takes_no_lock() -> None:
-    shard, scan = LockingShard(Disk(Stable(), [])), Read("reader", 2, Span(0, 9))
-    older, younger = Prepare("older", 1, ((5, 1),)), Prepare("younger", 3, ((5, 2),))
+    shard = LockingShard(Disk(Stable(), []))
+    scan = Read("reader", 2, Span(0, 9))
+    older = Prepare("older", 1, ((5, 1),))
+    younger = Prepare("younger", 3, ((5, 2),))
     assert [shard.serve(call) for call in (scan, older, younger)] == [Answer(scan, ()), None, Refusal(younger)]
     shard.serve(Finish("reader", 4))
     assert [shard.serve(call) for call in (scan, older)] == [Refusal(scan), Answer(older)]
@@ -69,7 +72,8 @@ def test_the_older_waits_the_younger_dies_and_a_late_copy_takes_no_lock() -> Non
 def test_a_reader_may_not_commit_behind_a_pivot() -> None:
     """The read-only anomaly of Fekete, O'Neil & O'Neil 2004."""
     oracle = Certifier(Disk(Stable(), []))
-    deposit, withdrawal = Certify("deposit", 0, (Y,), ((1, 20),)), Certify("withdrawal", 0, (X, Y), ((0, -11),))
+    deposit = Certify("deposit", 0, (Y,), ((1, 20),))
+    withdrawal = Certify("withdrawal", 0, (X, Y), ((0, -11),))
     report = Certify("report", 1, (X, Y), ())
     answers = [oracle.serve(call) for call in (deposit, withdrawal, report, deposit)]
     assert answers == [Answer(deposit, 1), Answer(withdrawal, 2), Refusal(report), Answer(deposit, 1)]

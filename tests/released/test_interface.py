@@ -72,7 +72,8 @@ def test_analyze_keeps_its_keywords():
 
 
 def test_analyze_as_the_first_release_called_it():
-    trace, seen = tracekit.read_trace("history-stale-read"), []
+    trace = tracekit.read_trace("history-stale-read")
+    seen = []
     arguments = {"check": ["consistency.linearizable"], "expect": None, "command": "my-script"}
     result = tracekit.analyze(trace=trace, options=None, progress=lambda *step: seen.append(step), **arguments)
     assert (result.verdict, result.command, seen) == ("violated", "my-script", [("consistency.linearizable", 0, 1)])

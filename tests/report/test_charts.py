@@ -53,14 +53,16 @@ def test_a_stale_read_is_as_old_as_what_replaced_it() -> None:
 def test_messages_are_counted_by_channel() -> None:
     for run in (quiet, figure8):
         _, execution = run()
-        trace, messages = execution.trace, execution.messages
+        trace = execution.trace
+        messages = execution.messages
         wanted = Counter(
             (trace.processes[trace.process[messages.send_of[row]]], trace.processes[trace.process[row]])
             for row in range(len(trace))
             if trace.kind[row] == Kind.RECEIVE and messages.send_of[row] >= 0
         )
         figure = charts.messages(execution)
-        names, cells = figure.layout.xaxis.ticktext, figure.data[0]
+        names = figure.layout.xaxis.ticktext
+        cells = figure.data[0]
         ends = zip(cells.base, cells.x, cells.text, strict=True)
         assert {(names[round(a + 0.5)], names[b]): int(text) for a, b, text in ends} == wanted
 
@@ -83,7 +85,8 @@ def test_bounds_hold_the_clocks_that_the_run_had() -> None:
     execution = Execution(script.builder.build())
     for draw, truth in ((charts.offsets, 0.05), (charts.drift, 10_000)):
         (bar,) = draw(execution).data
-        low, high = float(bar.base[0]), float(bar.base[0] + bar.x[0])
+        low = float(bar.base[0])
+        high = float(bar.base[0] + bar.x[0])
         assert truth - high < 1e-3 * truth, draw.__name__
         assert low - truth < 1e-3 * truth, draw.__name__
         assert high - low < 3 * truth, draw.__name__

@@ -81,7 +81,8 @@ def of_events(tab: Tab, columns: Columns, expression: str) -> Any:
 
 def test_relations_are_happens_before(answers: list[tuple[Execution, Columns, Any]]) -> None:
     for run, columns, answer in answers:
-        rows, before = columns.rows, run.happens_before.precedes
+        rows = columns.rows
+        before = run.happens_before.precedes
         outside = run.trace.kind[rows] == Kind.FAULT
         for a, relations in enumerate(answer["relations"]):
             if relations is None:
@@ -98,7 +99,8 @@ def test_relations_are_happens_before(answers: list[tuple[Execution, Columns, An
 
 def test_paths_lead_from_event_to_event(answers: list[tuple[Execution, Columns, Any]]) -> None:
     for run, columns, answer in answers:
-        process, rows = run.trace.process, columns.rows
+        process = run.trace.process
+        rows = columns.rows
         for a, paths in enumerate(answer["paths"]):
             for b, path in enumerate(paths):
                 related = a == b or bool(run.happens_before.precedes(rows[a], rows[b]))
@@ -124,12 +126,14 @@ def test_every_value_comes_through(answers: list[tuple[Execution, Columns, Any]]
 
 def test_a_lane_has_the_phase_that_was_recorded(answers: list[tuple[Execution, Columns, Any]]) -> None:
     for run, columns, answer in answers:
-        terms, changes = run.trace.get("raft.term"), answer["phases"]
+        terms = run.trace.get("raft.term")
+        changes = answer["phases"]
         if terms is None or changes is None:
             continue
         drawn = dict(zip(*changes, strict=True))
         for process in range(len(run.trace.processes)):
-            term, shown = None, None
+            term = None
+            shown = None
             for row in run.program_order.of_process(process).tolist():
                 term = terms.at(row) if terms.at(row) is not None else term
                 shown = drawn.get(int(columns.number[row]), shown)
@@ -140,7 +144,8 @@ def test_a_lane_has_the_phase_that_was_recorded(answers: list[tuple[Execution, C
 def test_a_part_of_a_run_says_nothing_false(tab: Tab) -> None:
     _, run = quiet(60)
     part = part_of(run, 100, ["n2:40"], ["n3:90"])
-    rows, order = part.rows, run.happens_before
+    rows = part.rows
+    order = run.happens_before
     found = of_events(
         tab,
         Columns(run, part),

@@ -69,7 +69,8 @@ def overlaps(texts: list[list[Any]]) -> Iterator[str]:
 def flaws_of(report: Report, seen: Mapping[str, Any]) -> Iterator[str]:
     yield from overlaps(seen["picture"])
     yield from overlaps(seen["lanes"])
-    trace, painted = report.drawn.trace, [text for text, *_ in seen["lanes"]]
+    trace = report.drawn.trace
+    painted = [text for text, *_ in seen["lanes"]]
     assert painted
     article = next((one for one in report.articles if one.id == seen["article"]), report.snapshot)
     for number, (step, _) in enumerate(article.steps if article else (), 1):

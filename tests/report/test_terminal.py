@@ -36,7 +36,8 @@ def test_no_width_is_too_odd() -> None:
 
 def test_of_many_violations_the_cause_is_told_and_the_others_are_named() -> None:
     result = analyze(SAMPLES / "raft-lost-entry.parquet")
-    brief, whole = render(result), render(result, verbose=True)
+    brief = render(result)
+    whole = render(result, verbose=True)
     wrong = [check for check in result.required if check.violations]
     named = [line.split()[1] for line in brief.splitlines() if line.startswith("VIOLATED")][1:]
     assert len(brief.splitlines()) <= 35

@@ -165,7 +165,8 @@ def test_transactions() -> None:
         with Recording(expect="snapshot") as recorder:
             for value in (1, 2):
                 with recorder.operation("txn") as op:
-                    op.answer, op.failed = [("r", "x", None), ("w", "x", value)], aborted and value == 2
+                    op.answer = [("r", "x", None), ("w", "x", value)]
+                    op.failed = aborted and value == 2
             if not aborted:
                 with pytest.raises(CheckFailed, match="Lost update"):
                     recorder.check()

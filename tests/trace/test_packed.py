@@ -29,7 +29,8 @@ def treat_as_large(monkeypatch):
 
 
 def random_columns(rng, rows):
-    numbers, share = EDGES[: rng.randint(1, len(EDGES))], rng.choice([0.02, 0.2, 0.6, 1])
+    numbers = EDGES[: rng.randint(1, len(EDGES))]
+    share = rng.choice([0.02, 0.2, 0.6, 1])
 
     def some(make):
         return [make() if rng.random() < share else None for _ in range(rows)]
@@ -57,10 +58,13 @@ def write(path, columns, rows, **options):
 @pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("seed", range(15))
 def test_row_groups_read_in_parallel_give_the_written_values(seed, tmp_path, monkeypatch):
-    rng, path, rows = random.Random(seed), tmp_path / "run.parquet", 200
+    rng = random.Random(seed)
+    path = tmp_path / "run.parquet"
+    rows = 200
     columns = random_columns(rng, rows)
     write(path, columns, rows, row_group_size=rng.choice([3, 25, 90, rows]))
-    plain, seen = read_parquet(path), []
+    plain = read_parquet(path)
+    seen = []
     treat_as_large(monkeypatch)
     trace = read_parquet(path, progress=lambda done, total: seen.append(done))
     assert seen == sorted(seen) and seen[-1] == rows
@@ -68,7 +72,8 @@ def test_row_groups_read_in_parallel_give_the_written_values(seed, tmp_path, mon
         -1 if number is None else number for number in columns["number"][0]
     ]
     for name, (values, _) in columns.items():
-        column, some = trace.columns[name], np.array(rng.sample(range(rows), 50))
+        column = trace.columns[name]
+        some = np.array(rng.sample(range(rows), 50))
         assert [column.at(row) for row in range(rows)] == values
         assert column.take(some).to_arrow().to_pylist() == [values[row] for row in some]
         assert pickle.loads(pickle.dumps(column)).to_arrow().equals(plain.columns[name].to_arrow())
@@ -87,7 +92,8 @@ def test_batches_may_come_in_any_order_and_with_gaps():
 def test_a_damaged_row_group_is_reported_from_its_thread(tmp_path, monkeypatch):
     path = tmp_path / "run.parquet"
     write(path, random_columns(random.Random(1), 200), 200, row_group_size=50, write_page_checksum=True)
-    chunk, data = pq.read_metadata(path).row_group(2).column(3), bytearray(path.read_bytes())
+    chunk = pq.read_metadata(path).row_group(2).column(3)
+    data = bytearray(path.read_bytes())
     data[chunk.dictionary_page_offset + chunk.total_compressed_size - 1] ^= 1
     path.write_bytes(data)
     treat_as_large(monkeypatch)
@@ -125,8 +131,13 @@ def test_runs_give_the_same_cells(seed, monkeypatch):
 
 
 def test_only_transient_results_are_released():
-    execution, calls = Execution(read_parquet(SAMPLES / "raft-figure8.parquet")), []
-    kept, dropped = (lambda _: calls.append("kept")), transient(lambda _: calls.append("dropped"))
+    execution = Execution(read_parquet(SAMPLES / "raft-figure8.parquet"))
+    calls = []
+
+    def kept(_):
+        calls.append("kept")
+
+    dropped = transient(lambda _: calls.append("dropped"))
     for _ in range(2):
         execution.derive(kept), execution.derive(dropped), execution.release()
     assert calls == ["kept", "dropped", "dropped"]

@@ -8,7 +8,8 @@ import pytest
 import tracekit
 from tracekit.cli.main import main
 
-FINE, COARSE = 1772704800003456789, 1772704800003000000
+FINE = 1772704800003456789
+COARSE = 1772704800003000000
 
 
 def applied(indices, **columns):
@@ -36,7 +37,8 @@ def verdict(source, **settings):
     return tracekit.analyze(source, check="smr.prefix", **settings).verdict
 
 
-TWICE, BATCH = (1, 2, 2, 3), (1, 2, 1, 2, 3)
+TWICE = (1, 2, 2, 3)
+BATCH = (1, 2, 1, 2, 3)
 
 
 @pytest.mark.sweep(quick=10)

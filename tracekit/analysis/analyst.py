@@ -54,7 +54,8 @@ class Resources:
     def validate(self) -> None:
         """Raises TracekitError TK346 for a value that cannot be used."""
         if self.max_memory is not None and self.max_memory < MINIMUM:
-            found, want = size(self.max_memory), f"at least {size(MINIMUM)}"
+            found = size(self.max_memory)
+            want = f"at least {size(MINIMUM)}"
             raise TracekitError(
                 "TK346", "the memory limit is too low for tracekit to run", at="--max-memory", found=found, want=want
             )
@@ -182,7 +183,8 @@ class Analyst:
         settings = [config.settings(*paths) for paths in runs.values()]
 
         def check_here(number: int) -> RunResult:
-            trace, own = traces[number], settings[number]
+            trace = traces[number]
+            own = settings[number]
             return spread[trace]() if trace in spread else self.check(trace, own, own.options, progress)
 
         def check_in_worker(number: int) -> RunResult:

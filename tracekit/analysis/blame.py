@@ -103,7 +103,8 @@ class _Recording(_Witnesses):
     """The order of violations in a whole run."""
 
     def __init__(self, execution: Execution) -> None:
-        self.execution, self.trace = execution, execution.trace
+        self.execution = execution
+        self.trace = execution.trace
 
     @property
     def has_only_clocks(self) -> bool:
@@ -150,7 +151,8 @@ class _Recording(_Witnesses):
     def _precedes(self, first: Int64, second: Int64) -> Bool:
         if "message" in self.trace or "vclock" in self.trace or "peer" in self.trace:
             return self.execution.happens_before.precedes(first, second)
-        process, seq = self.trace.process, self.execution.program_order.index
+        process = self.trace.process
+        seq = self.execution.program_order.index
         precedes: Bool = (process[first] == process[second]) & (seq[first] < seq[second])
         return precedes
 
@@ -180,7 +182,8 @@ def _split(event: str) -> tuple[str, int]:
 
 def _in_order(precedes: Bool, keys: Sequence[Any]) -> list[int]:
     """Sorts indexes by their keys, except that each waits for those that precede it. Equal ones keep their order."""
-    left, order = sorted(range(len(keys)), key=keys.__getitem__), []
+    left = sorted(range(len(keys)), key=keys.__getitem__)
+    order = []
     while left:
         waits = precedes[np.ix_(left, left)].any(axis=0)
         order.append(left.pop(int(np.argmin(waits))))

@@ -78,7 +78,8 @@ def count_operations(execution: Execution, results: Sequence[CheckResult]) -> Op
 
 
 def _count_during_faults(execution: Execution, operations: Operations, succeeded: Bool) -> int | None:
-    trace, real_time = execution.trace, operations.real_time
+    trace = execution.trace
+    real_time = operations.real_time
     if real_time.skew_ns is None:
         return None
     starts, ends = fault_periods(trace, real_time.column)

@@ -249,7 +249,8 @@ def _withdraw(result: CheckResult, doubt: Doubt) -> CheckResult:
 
 def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Doubt]:
     """A question about both verdicts is also the likely reason why a required check has neither."""
-    run, steps = trace.run, ("answer the question in the mapping, and delete any line that asks it",)
+    run = trace.run
+    steps = ("answer the question in the mapping, and delete any line that asks it",)
     both = [question for question in run.unsure if question in run.unread]
     for result in results:
         at_stake = {Verdict.VIOLATED: run.unsure, Verdict.HOLDS: run.unread, Verdict.UNKNOWN: both}
@@ -278,7 +279,8 @@ def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Itera
 
 
 def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) -> Doubt:
-    first, total = shapes[0], sum(shape.count for shape in shapes)
+    first = shapes[0]
+    total = sum(shape.count for shape in shapes)
     sentence = (
         f"{count(total, 'line')} that tracekit did not understand may record what this check reads, "
         f"such as {first.place}: {shorten(first.example)}"
@@ -346,8 +348,10 @@ def _disagreements(
     chosen: Sequence[CheckResult], otherwise: Sequence[CheckResult], guess: Guess, other: Alternative
 ) -> Iterator[Doubt]:
     """Compares the run's verdicts as two subjects. The checks of the run's other logs are the same under both."""
-    firsts, seconds = _only_in(chosen, otherwise), _only_in(otherwise, chosen)
-    first, second = _worst(firsts), _worst(seconds)
+    firsts = _only_in(chosen, otherwise)
+    seconds = _only_in(otherwise, chosen)
+    first = _worst(firsts)
+    second = _worst(seconds)
     if first is None or second is None:
         return
     if {first.verdict, second.verdict} == {*DECIDED}:

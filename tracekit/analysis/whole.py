@@ -143,7 +143,8 @@ def run_checks(
     skipped: list[str] = []
     several = sum(name in ladder.IMPLIES for name in applicable) > 1
     models = ladder.comparable(execution) if several else frozenset()
-    interrupted, family = False, ""
+    interrupted = False
+    family = ""
     for done, name in enumerate(sorted(ladder.in_turn(applicable), key=lambda name: name not in required)):
         if progress:
             progress(name, done, len(applicable))

@@ -138,7 +138,8 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
 
 def _analyze(source: Source | Execution, keywords: Settings) -> RunResult:
     _reject_result(source)
-    settings, progress = settings_of(keywords), keywords.get("progress")
+    settings = settings_of(keywords)
+    progress = keywords.get("progress")
     if isinstance(source, Execution):
         return check_whole(execution_of(source, keywords), settings, progress)
     with Analyst(_resources(keywords), for_report=True, progress=progress or Analyst.progress) as analyst:
@@ -153,7 +154,8 @@ def _reject_result(source: object) -> None:
 
 
 def _resources(keywords: Settings) -> Resources:
-    memory, scratch = keywords.get("max_memory"), keywords.get("scratch")
+    memory = keywords.get("max_memory")
+    scratch = keywords.get("scratch")
     try:
         memory = parse_size(memory) if isinstance(memory, str) else memory
     except ValueError as error:

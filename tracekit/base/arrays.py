@@ -43,7 +43,8 @@ def difference(first: ArrayLike, second: ArrayLike) -> NDArray[Any]:
 
 def isin(values: ArrayLike, among: ArrayLike) -> NDArray[np.bool_]:
     """Which values occur in `among`. O(n log m), or O(n + m) if those lie close together."""
-    values, among = np.asarray(values), np.ravel(among)
+    values = np.asarray(values)
+    among = np.ravel(among)
     if len(among) <= FEW:
         found = np.zeros(values.shape, np.bool_)
         for one in among.tolist():
@@ -70,12 +71,15 @@ def factorize(values: ArrayLike) -> tuple[NDArray[Any], NDArray[np.int64]]:
     if len(values) < MANY:
         distinct = unique(values)
         return distinct, distinct.searchsorted(values).astype(np.int64, copy=False)
-    low, high = int(values.min()), int(values.max())
+    low = int(values.min())
+    high = int(values.max())
     if high - low < 4 * len(values):
-        offsets, used = np.subtract(values, low, dtype=np.int64), np.zeros(high - low + 1, np.bool_)
+        offsets = np.subtract(values, low, dtype=np.int64)
+        used = np.zeros(high - low + 1, np.bool_)
         used[offsets] = True
         return (np.flatnonzero(used) + low).astype(values.dtype), (np.cumsum(used) - 1)[offsets]
-    order, codes = order_by(values), np.empty(len(values), np.int64)
+    order = order_by(values)
+    codes = np.empty(len(values), np.int64)
     ordered = values[order]
     new = np.append(True, ordered[1:] != ordered[:-1])
     codes[order] = np.cumsum(new) - 1
@@ -87,13 +91,15 @@ def combine_codes(*columns: NDArray[np.integer[Any]]) -> Int64:
 
     They are not consecutive; `factorize` makes them so. O(n), or O(n log n) if the ranges do not fit in 62 bits.
     """
-    codes, span = np.zeros(len(columns[0]), np.int64), 1
+    codes = np.zeros(len(columns[0]), np.int64)
+    span = 1
     for column in columns:
         low = int(column.min(initial=0))
         width = int(column.max(initial=0)) - low + 1
         if span * width >= 1 << 62:  # Renumber both, so that the product cannot overflow.
             column, low, width = factorize(column)[1], 0, len(column) + 1
-            codes, span = factorize(codes)[1], len(column) + 1
+            codes = factorize(codes)[1]
+            span = len(column) + 1
         codes *= width  # In place, because fresh memory is slow.
         codes += np.subtract(column, low, dtype=np.int64) if low or column.dtype.kind == "u" else column
         span *= width

@@ -44,7 +44,9 @@ if sys.platform == "win32":
 
     def open_shared(path: Path) -> io.FileIO:
         """Opens a file for reading. Unlike with `open`, its writer can still rename or delete it."""
-        generic_read, share_all, open_existing = 0x80000000, 7, 3
+        generic_read = 0x80000000
+        share_all = 7
+        open_existing = 3
         create = ctypes.WinDLL("kernel32", use_last_error=True).CreateFileW
         create.restype = ctypes.c_ssize_t
         handle = create(str(path), wintypes.DWORD(generic_read), share_all, None, open_existing, 0, None)

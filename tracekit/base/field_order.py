@@ -17,7 +17,8 @@ def rejects_old_order(**old_types: type) -> Callable[[type[T]], type[T]]:
     """
 
     def decorate(cls: Any) -> Any:
-        init, names = cls.__init__, [field.name for field in fields(cls)]
+        init = cls.__init__
+        names = [field.name for field in fields(cls)]
         last_unmoved = names[min(map(names.index, old_types)) - 1]
 
         @wraps(init)

@@ -36,7 +36,9 @@ def immutable(cls: type[T]) -> type[T]:
         if len(values) != len(names) or not is_each_given_once or not all_names.issuperset(named):
             raise TypeError(f"{cls.__name__} takes {', '.join(names)}; got {len(positional)} values and {list(named)}")
 
-    made.__init__, made.__setattr__, made.__delattr__ = init, _refuse, _refuse
+    made.__init__ = init
+    made.__setattr__ = _refuse
+    made.__delattr__ = _refuse
     if "__repr__" not in vars(cls):
         made.__repr__ = _repr
     return cls

@@ -15,7 +15,8 @@ def near_miss(name: str, known: Collection[str]) -> str | None:
     """The known name that this one probably means. None if it is known itself, or is like none of them."""
     if name in known:
         return None
-    letters, index = _letters(name), _ends(tuple(known))
+    letters = _letters(name)
+    index = _ends(tuple(known))
     known = [other for other, first, last in index if letters[:1] == first or letters[-1:] == last]
     same = (other for other in known if are_spelled_alike(name, other))
     close = (other for other in known if len(other) >= MIN_LETTERS and is_near_miss(name, other))
@@ -47,7 +48,8 @@ def is_near_miss(wanted: str, found: str) -> bool:
 def _are_one_slip_apart(short: str, long: str) -> bool:
     """Whether two letters are swapped, or one is added or replaced in a word of more than three."""
     same = next((k for k, (a, b) in enumerate(zip(short, long, strict=False)) if a != b), len(short))
-    one, other = short[same:], long[same:]
+    one = short[same:]
+    other = long[same:]
     swapped = one[:2] == other[1::-1] and one[2:] == other[2:]
     return swapped or (len(long) > 3 and other[1:] in (one, one[1:]))
 

@@ -14,7 +14,8 @@ NUMBER = r"(?i)^[-+]((\d+\.?\d*|\.\d+)(e[-+]?\d+)?|inf|infinity|nan)?$"
 
 # Where the decimal mark is a comma, a spreadsheet splits rows at semicolons and overlooks the quotes around our cells.
 # So a formula may also start within a cell. There, a sign is harmless unless it leads to a call.
-BREAK, SIGN = r'[;\t\r\n]"*', r"'* *[=+\-@]"
+BREAK = r'[;\t\r\n]"*'
+SIGN = r"'* *[=+\-@]"
 INNER_FORMULA = rf"(?s){BREAK}'* *(=|[+\-@].*[(|])"
 
 

@@ -119,7 +119,8 @@ class Statement(str):
 
     def __new__(cls, code: Code, sentence: str, /, **facts: Any) -> Self:
         statement = super().__new__(cls, sentence)
-        statement.code, statement.facts = code, facts
+        statement.code = code
+        statement.facts = facts
         return statement
 
     def __getnewargs__(self) -> tuple[Code, str]:  # type: ignore[override]

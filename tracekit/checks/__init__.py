@@ -3,7 +3,8 @@
 ``docs/reference/checks`` explains what each check means.
 """
 
-MESSAGES, CALLS = ("send", "receive"), ("invoke", "ok", "fail", "info")
+MESSAGES = ("send", "receive")
+CALLS = ("invoke", "ok", "fail", "info")
 
 IMPORTED_FOR = {
     "atomic_commit": ("commit",),

@@ -71,7 +71,8 @@ class Broadcasts(Timeline):
 
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What each process delivered, in order, around the events in question."""
-        table, asked = Table(self, positions), self.delivered.message[isin(self.delivered.at, positions)]
+        table = Table(self, positions)
+        asked = self.delivered.message[isin(self.delivered.at, positions)]
         headings = {}
         for process in unique(self.process[self.delivered.at]):
             own = self.delivered[self.process[self.delivered.at] == process]
@@ -109,7 +110,8 @@ def integrity(b: Broadcasts) -> Finding:
     answers[case[~early]] = YES
 
     def again(alike: MessageEvents) -> Violation:
-        (first, second), message = alike.at[:2], b.message(alike.at[0])
+        first, second = alike.at[:2]
+        message = b.message(alike.at[0])
         return b.violation(
             "delivered-again",
             f"{b.name(second)} delivered {message} again, without a restart in between. Every message must be "
@@ -118,8 +120,10 @@ def integrity(b: Broadcasts) -> Finding:
         )  # fmt: skip
 
     def unsent(i: int) -> Violation:
-        at, later = delivered.at[i], sent.at[sent.message == delivered.message[i]][:1]
-        name, message = b.name(at), b.message(at)
+        at = delivered.at[i]
+        later = sent.at[sent.message == delivered.message[i]][:1]
+        name = b.name(at)
+        message = b.message(at)
         what = f"before {b.name(later[0])} broadcast it" if len(later) else "which nobody had broadcast"
         return b.violation(
             "delivered-before-broadcast" if len(later) else "never-broadcast",
@@ -144,13 +148,15 @@ def total_order(b: Broadcasts) -> Finding:
     one, other = events.join(events, "message")
     both = SharedDeliveries(events.at[one], events.at[other], events.incarnation[one], events.incarnation[other])
     pairs = both[both.incarnation < both.other].per("incarnation", "other")
-    both, same = pairs.facts, np.diff(pairs.of) == 0
+    both = pairs.facts
+    same = np.diff(pairs.of) == 0
     reordered = np.flatnonzero(same & (np.diff(both.there) < 0))
     reordered = reordered[np.unique(pairs.of[reordered], return_index=True)[1]]  # One for each pair.
 
     def describe(i: int) -> Violation:
         (first, second), (last, before) = (positions[reordered[i] :][:2] for positions in (both.at, both.there))
-        names, messages = [b.name(first), b.name(before)], [b.message(first), b.message(second)]
+        names = [b.name(first), b.name(before)]
+        messages = [b.message(first), b.message(second)]
         who = names[1] if names[0] != names[1] else "after a restart it"
         return b.violation(
             "delivered-in-another-order",

@@ -139,7 +139,8 @@ class Partitions(Timeline):
     @cached_property
     def arrived(self) -> Int64:
         """Shape (n,): when the message sent at each position arrived, or when it was sent if that is unknown."""
-        arrived, send_of = self.time.copy(), self.execution.messages.send_of[self.rows]
+        arrived = self.time.copy()
+        send_of = self.execution.messages.send_of[self.rows]
         received = np.flatnonzero(send_of >= 0)
         received = received[order_by(-self.time[received])]  # The first copy counts.
         arrived[self.positions[send_of[received]]] = self.time[received]
@@ -148,7 +149,8 @@ class Partitions(Timeline):
     @cached_property
     def requests(self) -> Requests:
         """The requests during partitions: messages that arrived, or operations if their client records no messages."""
-        operations, order = self.execution.operations, np.argsort(self.invoked)
+        operations = self.execution.operations
+        order = np.argsort(self.invoked)
         client = isin(np.arange(len(self.names)), operations.process)
         lost = isin(self.rows, self.execution.messages.undelivered) & np.append(self._receives, False)[self.peer]
         sent = np.flatnonzero(self.kind(Kind.SEND) & client[self.process] & ~lost)
@@ -190,9 +192,11 @@ class Partitions(Timeline):
 
         An open request was waiting when the partition ended, but not for long enough to mean anything.
         """
-        asked, by = self.requests, self.responder[self.requests.operation]
+        asked = self.requests
+        by = self.responder[self.requests.operation]
         timed_out = self.execution.operations.outcome[asked.operation] == Outcome.INFO
-        ended, heals = self.ended[asked.operation], self.splits.end[asked.split]
+        ended = self.ended[asked.operation]
+        heals = self.splits.end[asked.split]
         end = np.where(timed_out, self.time[ended], self.responded_at[asked.operation])
         end = np.where(ended >= 0, end, heals)
         here = (by < 0) | (asked.side < 0) | (self.side[asked.split, by] == asked.side)
@@ -223,7 +227,8 @@ class Partitions(Timeline):
         staleness = self.execution.derive(staleness_of)
         entries = staleness.reads[staleness.stale]
         operation = staleness.history.sessions.operation[entries].astype(np.int64)
-        written, read = staleness.done[staleness.replaced_by[staleness.stale]], staleness.start[entries]
+        written = staleness.done[staleness.replaced_by[staleness.stale]]
+        read = staleness.start[entries]
         split = np.searchsorted(self.splits.end, written)
         split = np.where(np.append(self.splits.begin, np.iinfo(np.int64).max)[split] <= read, split, -1)
         by = np.where(self.response[operation] >= 0, self.responder[operation], self.process[self.invoked[operation]])
@@ -245,7 +250,8 @@ def cap(p: Partitions) -> Finding:
         return Finding(
             0, reasons=(Statement(Why.FIELD_MISSING, "the partitions have no timestamps on the clients' clock"),)
         )
-    asked, stale = p.requests, p.stale
+    asked = p.requests
+    stale = p.stale
     without, waiting = (asked[which] for which in p.unanswered)
     behind = None if stale is None else stale[stale.split >= 0]
     facts = {
@@ -273,7 +279,8 @@ def _longest(p: Partitions) -> list[int]:
 
 def _describe_split(p: Partitions, split: int, without: Requests, behind: Requests | None) -> Mapping[str, Any]:
     """The facts about one partition, for each side."""
-    splits, groups = p.splits, p.groups_of(split)
+    splits = p.splits
+    groups = p.groups_of(split)
     sides = range(len(groups)) if groups else [-1]
 
     def on(requests: Requests, side: int) -> Requests:

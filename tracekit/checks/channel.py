@@ -56,7 +56,8 @@ class Channels(RowView):
             return np.full(len(rows), True), Statement(
                 Why.FIELD_MISSING, f"{len(nameless):,} {kind.label}s carry no message id"
             )
-        process, name = np.asarray(self.peer[rows], np.int64), self.trace.get("name")
+        process = np.asarray(self.peer[rows], np.int64)
+        name = self.trace.get("name")
         names = np.full(len(rows), -1) if name is None else name.values[rows]
         return self.declared_whole.may_be_missing(kind, process, names)
 
@@ -89,7 +90,8 @@ class Channels(RowView):
         """
 
         def describe(i: int) -> Violation:
-            row, send = int(rows[i]), int(self.messages.send_of[rows[i]])
+            row = int(rows[i])
+            send = int(self.messages.send_of[rows[i]])
             values = {name: value(row, send) for name, value in facts.items()}
             values |= {"message": self.messages.name(row)} if self.messages.identified else {}
             spans = {name[:-3]: duration(value) for name, value in values.items() if name.endswith("_ns")}
@@ -105,7 +107,8 @@ channel_rule = partial(rule, Channels, applies=messages_recorded, allows_for_mis
 @channel_rule("channel.delivery", "message", fields=("message", "peer"))
 def delivery(c: Channels) -> Finding:
     """Every received message was sent, by the stated sender to the stated receiver, with the same contents."""
-    messages, reliable = c.messages, bool(c.trace.run.channels.get("reliable"))
+    messages = c.messages
+    reliable = bool(c.trace.run.channels.get("reliable"))
     if not messages.identified:
         return _without_ids(c)
     sent = messages.receives[messages.send_of[messages.receives] >= 0]
@@ -146,12 +149,11 @@ def not_before_it_was_sent(c: Channels) -> Finding:
         receives = [int(row) for row in cycles[i] if c.trace.kind[row] == Kind.RECEIVE][::-1]
         sends = [int(c.messages.send_of[row]) for row in receives]
         names = [c.messages.name(row) for row in receives] if c.messages.identified else []
-        which, each = (
-            (f"Messages {listed(names)}" if names else f"{len(receives)} messages"),
-            "were each received before they were",
-        )
+        which = f"Messages {listed(names)}" if names else f"{len(receives)} messages"
+        each = "were each received before they were"
         if len(receives) == 1:
-            which, each = f"Message {names[0]}" if names else "A message", "was received before it was"
+            which = f"Message {names[0]}" if names else "A message"
+            each = "was received before it was"
         unordered = count(len(c.execution.happens_before.unordered), "event")
         sentence = (
             f"{which} {each} sent. Message ids, or the order of events within a process, are recorded incorrectly. "
@@ -168,8 +170,11 @@ def right_ends(c: Channels, receives: Int64) -> Iterator[Finding]:
     """A send's peer is its receiver, a receive's peer its sender."""
     if "peer" not in c.trace:
         return
-    sends, process = c.messages.send_of[receives], c.trace.process
-    addressed, claimed, peer = c.peer[sends], c.peer[receives], c.trace.columns["peer"]
+    sends = c.messages.send_of[receives]
+    process = c.trace.process
+    addressed = c.peer[sends]
+    claimed = c.peer[receives]
+    peer = c.trace.columns["peer"]
     yield c.forbid(
         "wrong-receiver", receives[(addressed != -1) & (addressed != process[receives])],
         "{receive} received message {message}, which {send} had sent to {addressed_to}.",
@@ -212,7 +217,8 @@ def _another_copy(c: Channels, rows: Int64, column: AnyColumn) -> Bool:
     again: Bool = isin(rows, c.messages.uncertain)
     if not again.any() or isinstance(column, ListColumn):
         return again
-    identity, sends = c.messages.identity, c.messages.sends
+    identity = c.messages.identity
+    sends = c.messages.sends
     _, value = factorize(column.values)
     pair = identity * (len(c.trace) + 1) + value
     equal = isin(pair[rows], pair[sends[column.present[sends]]])
@@ -243,7 +249,8 @@ def perfect_links(c: Channels) -> Iterator[Finding]:
 
 def _without_ids(c: Channels) -> Finding:
     """Without message ids, checks what channels that are declared FIFO and reliable cannot have done."""
-    messages, rules = c.messages, []
+    messages = c.messages
+    rules = []
     if messages.origin is Origin.MATCHED:
         rules = [not_before_it_was_sent(c)]
         more = np.flatnonzero((c.trace.kind == Kind.RECEIVE) & (c.peer >= 0) & (messages.send_of < 0))
@@ -275,7 +282,8 @@ def _facts(c: Channels) -> dict[str, int]:
 
 
 def _remark(facts: Mapping[str, int]) -> str:
-    lost, again = facts.get("of these, recorded as lost", 0), facts["received again"]
+    lost = facts.get("of these, recorded as lost", 0)
+    again = facts["received again"]
     counts = ((lost, "lost"), (facts["undelivered"] - lost, "lost or in flight"), (again, "received again"))
     return ", ".join(f"{count(number, 'message')} {what}" for number, what in counts if number)
 
@@ -302,11 +310,14 @@ def fifo(c: Channels) -> Finding:
                 ),
             ),
         )
-    receipts, index, process = c.first_receipts(), c.execution.program_order.index, c.trace.process
+    receipts = c.first_receipts()
+    index = c.execution.program_order.index
+    process = c.trace.process
     if not c.execution.program_order.in_file_order:
         receipts = receipts[order_by(index[receipts.at])]
     channels, channel = factorize(c.channel(process[receipts.send], process[receipts.at]))
-    last, before = np.full(len(channels), -1), np.full(len(receipts), -1)
+    last = np.full(len(channels), -1)
+    before = np.full(len(receipts), -1)
     sent = index[receipts.send]
     kernels("channels", work=len(receipts)).overtaken(channel, sent, last, before)
     late = np.flatnonzero(before >= 0)
@@ -355,7 +366,9 @@ def _passed_by_later_ones(c: Channels, channels: Int64, last_sent: Int64) -> int
 
 def _overtaken(c: Channels, late: Receipts, by: Receipts) -> Violation:
     first, second, before, after = (int(row) for row in (late.send, by.send, by.at, late.at))
-    sender, receiver, name = c.process(first), c.process(after), c.messages.name
+    sender = c.process(first)
+    receiver = c.process(after)
+    name = c.messages.name
     return c.violation(
         "overtaken",
         f"{receiver} received message {name(before)} before message {name(after)}, but {sender} had sent {name(after)} "

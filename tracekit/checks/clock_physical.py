@@ -52,7 +52,8 @@ class Times(RowView):
         super().__init__(execution)
         column = self.trace.get("time_ns")
         assert column is not None, "the analysis asked for the column"
-        self.time, self.timed = column.values, column.present & (self.trace.kind != Kind.FAULT)
+        self.time = column.values
+        self.timed = column.present & (self.trace.kind != Kind.FAULT)
         self.skew = Skew.declared(self.trace)
         self.readings = Readings.of(self.trace, execution.happens_before)
 
@@ -62,7 +63,8 @@ class Times(RowView):
 
     def latest(self) -> tuple[Int64, Int64]:
         """By position in program order, the process's largest reading so far and its row; -1 if there is none."""
-        rows, starts = self.execution.program_order.rows, self.execution.program_order.starts
+        rows = self.execution.program_order.rows
+        starts = self.execution.program_order.starts
         value = np.where(self.timed[rows], self.time[rows], np.iinfo(np.int64).min)
         at = np.full(len(rows), -1, np.int64)
         for begin, end in pairwise(starts.tolist()):
@@ -94,7 +96,8 @@ def physical(times: Times) -> Finding:
     order = order_by(times.execution.happens_before.lamport(early), early)
 
     def describe(i: int) -> Violation:
-        row, cause = int(early[order[i]]), int(causes[order[i]])
+        row = int(early[order[i]])
+        cause = int(causes[order[i]])
         behind = int(times.time[cause]) - int(times.time[row])
         reason = times.execution.happens_before.reason(cause, row)
         bound = int(times.skew[times.trace.process[cause], times.trace.process[row]])
@@ -113,31 +116,38 @@ def _too_early(times: Times) -> tuple[int, Int64, Int64]:
 
     Returns how many receives could be compared, the rows of the early ones, and the event that each contradicts most.
     """
-    order, program, trace = times.execution.happens_before, times.execution.program_order, times.trace
+    order = times.execution.happens_before
+    program = times.execution.program_order
+    trace = times.trace
     highest, holder = times.latest()
     receives = order.receives
-    process, reading = trace.process[receives], times.time[receives]
+    process = trace.process[receives]
+    reading = times.time[receives]
     known = times.timed[receives] & ~isin(receives, order.unordered)
-    worst, cause = np.zeros(len(receives), np.int64), np.full(len(receives), -1, np.int64)
+    worst = np.zeros(len(receives), np.int64)
+    cause = np.full(len(receives), -1, np.int64)
     compared = np.zeros(len(receives), np.bool_)
     for p in range(len(trace.processes)):
         seen = np.flatnonzero(
             known & (order.vectors[:, p] > 0) & (process != p) & (times.skew[p, process] < UNDECLARED)
         )
         position = program.starts[p] + order.vectors[seen, p].astype(np.int64) - 1
-        seen, position = seen[holder[position] >= 0], position[holder[position] >= 0]
+        seen = seen[holder[position] >= 0]
+        position = position[holder[position] >= 0]
         compared[seen] = True
         # Times and bounds are within 2^62. Clamp large negative differences, which would overflow.
         excess = np.maximum(highest[position] - reading[seen], -(2**62)) - times.skew[p, process[seen]]
         more = excess > worst[seen]
-        worst[seen[more]], cause[seen[more]] = excess[more], holder[position[more]]
+        worst[seen[more]] = excess[more]
+        cause[seen[more]] = holder[position[more]]
     early = np.flatnonzero(cause >= 0)
     return int(compared.sum()), receives[early], cause[early]
 
 
 def _measure(times: Times) -> tuple[dict[str, Any], str]:
     """The measurements, as facts and as a one-line remark."""
-    readings, drifting = times.readings, times.readings.drifting
+    readings = times.readings
+    drifting = times.readings.drifting
     nonlinear = [pair for pair in readings.pairs(drifting[:MAX_FITTED_PAIRS]) if pair.line is None]
     linear = (pair for pair in islice(readings.pairs(), MAX_FITTED_PAIRS) if pair.line is not None)
     back = readings.backwards
@@ -165,8 +175,10 @@ def _describe_nonlinear(readings: Readings, pairs: list[Pair]) -> str:
     """Describes the first pair of clocks that do not run at constant rates; empty if there is none."""
     if not pairs:
         return ""
-    bounds, start = _bounds(readings, pairs[0]), int(min(readings.sent.min(), readings.received.min()))
-    (first, last), (low, high) = bounds["not linear between"], bounds["not linear from, to, ns"]
+    bounds = _bounds(readings, pairs[0])
+    start = int(min(readings.sent.min(), readings.received.min()))
+    first, last = bounds["not linear between"]
+    low, high = bounds["not linear from, to, ns"]
     more = f", as did {count(len(pairs) - 1, 'more pair')}" if len(pairs) > 1 else ""
     return (
         f"; the clocks of {bounds['first']} and {bounds['second']} jumped or changed rate between {first} and {last} "

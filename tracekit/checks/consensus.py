@@ -47,7 +47,8 @@ class Consensus(Timeline):
 
     def values_at(self, name: str) -> Values:
         """The events with this name that have a value, and an instance if any event does, in file order."""
-        instance, value = self.numbers("consensus.instance"), self.values("consensus.value")
+        instance = self.numbers("consensus.instance")
+        value = self.values("consensus.value")
         number = self.numbers("consensus.round")
         number = self.carry_forward(number, number >= 0)
         at = np.flatnonzero(self.named(name) & (value >= 0) & ((instance >= 0) | ~(instance >= 0).any()))
@@ -70,7 +71,8 @@ class Consensus(Timeline):
 
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What each process proposed and decided."""
-        table, instance = Table(self, positions), self.numbers("consensus.instance")[positions[-1]]
+        table = Table(self, positions)
+        instance = self.numbers("consensus.instance")[positions[-1]]
         for column, values in (("proposes", self.inputs), ("decides", self.decided)):
             for at in values[values.instance == instance].at[:MAX_PICTURED]:
                 value = self.value("consensus.value", at)
@@ -99,7 +101,8 @@ def agreement(c: Consensus) -> Finding:
 
     def describe(alike: Values) -> Violation:
         positions = first_difference(alike, "value")[1].at.tolist()
-        names, values = [c.name(at) for at in positions], [c.value("consensus.value", at) for at in positions]
+        names = [c.name(at) for at in positions]
+        values = [c.value("consensus.value", at) for at in positions]
         return c.violation(
             "different-values-decided",
             f"{both(names)} decided differently{c.instance(positions[0])}: {values[0]} and {values[1]}. All processes "
@@ -148,7 +151,8 @@ def _in_rounds(execution: Execution) -> bool:
       method="rounds until the first decision")  # fmt: skip
 def flp(c: Consensus) -> Finding:
     """How many rounds passed before the first decision (measured, never a failure)."""
-    rounds, first = c.values_at("consensus.round"), c.decided.first("instance")
+    rounds = c.values_at("consensus.round")
+    first = c.decided.first("instance")
     open_ = rounds[~rounds.among(first, "instance")]
     crashed = unique(c.process[c.kind(Kind.CRASH)])
     facts: dict[str, Any] = {
@@ -169,7 +173,8 @@ def _remarks(c: Consensus, first: Values, open_: Values, crashed: int) -> list[s
             "decided " + ", then ".join(f"{v} in round {n}" for v, n in zip(values, first.round, strict=True))
         )
     elif len(first):
-        mean, most = first.round.mean(), first.round.max()
+        mean = first.round.mean()
+        most = first.round.max()
         after = f"after {mean:.2g} rounds on average, {most} at most" if most > 1 else "each in the first round"
         phrases.append(f"{count(len(first), 'decision')}, {after}")
     if len(open_) and not len(first):

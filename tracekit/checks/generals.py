@@ -68,7 +68,8 @@ class Generals(Timeline):
 
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What each general was told, by whom, and what the general did."""
-        table, battles = Table(self, positions), self.values("generals.battle")
+        table = Table(self, positions)
+        battles = self.values("generals.battle")
         here = battles == battles[positions[-1]]
         names = [f"{name}, traitor" if name in self.byzantine else name for name in self.names]
         heard = self.named("generals.order") & self.kind(Kind.RECEIVE) & self.honest[self.process] & (self.peer >= 0)
@@ -121,10 +122,12 @@ def agreement(g: Generals) -> Finding:
 def validity(g: Generals) -> Finding:
     """IC2: if the commander is loyal, every loyal lieutenant obeys the commander's order."""
     lieutenant, commander = g.obeyed.join(g.given, "battle")
-    obeyed, given = g.obeyed[lieutenant], g.given[commander]
+    obeyed = g.obeyed[lieutenant]
+    given = g.given[commander]
 
     def describe(i: int) -> Violation:
-        at, source = int(obeyed.at[i]), int(given.at[i])
+        at = int(obeyed.at[i])
+        source = int(given.at[i])
         order, wanted = (g.value("generals.order", position) for position in (at, source))
         return g.violation(
             "loyal-order-not-obeyed",

@@ -90,7 +90,8 @@ class Partitions(Timeline):
     @cached_property
     def delivered(self) -> Deliveries:
         """See `Deliveries`."""
-        got, taken = self.named("partition.deliver"), self.named("partition.assign")
+        got = self.named("partition.deliver")
+        taken = self.named("partition.assign")
         of = self.records_at(got | taken | self.named("partition.revoke"))
         consumer: Int64 = np.cumsum(self.first | self.kind(Kind.CRASH, Kind.RESTART))
         group = self.values("partition.group")[of.at]
@@ -129,7 +130,8 @@ class Partitions(Timeline):
     def records_at(self, chosen: Bool) -> Records:
         """The records that some events are about."""
         at = np.flatnonzero(chosen)
-        offset, record = self.numbers("partition.offset"), self.values("partition.record")
+        offset = self.numbers("partition.offset")
+        record = self.values("partition.record")
         return Records(at, self.partition[at], offset[at], record[at])
 
     def offset(self, at: int) -> str:
@@ -138,7 +140,8 @@ class Partitions(Timeline):
 
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """Who appended and who received each record, at and next to the offsets in question."""
-        table, offset = Table(self, positions), self.numbers("partition.offset")
+        table = Table(self, positions)
+        offset = self.numbers("partition.offset")
         near = sorted({int(offset[at]) + step for at in positions if self.has_offset[at] for step in (-1, 0, 1)})
         if not near:
             return None
@@ -180,13 +183,16 @@ def one_record(p: Partitions) -> Finding:
 )  # fmt: skip
 def durability(p: Partitions) -> Finding:
     """No consumer skips an acknowledged record that nobody ever receives."""
-    appended, got = p.appended.first("partition", "offset"), p.delivered
+    appended = p.appended.first("partition", "offset")
+    got = p.delivered
     received = appended.among(got, "partition", "offset")
-    missing, steps = appended[~received], np.flatnonzero(p.follows & (np.diff(got.offset) > 1))
+    missing = appended[~received]
+    steps = np.flatnonzero(p.follows & (np.diff(got.offset) > 1))
     whose = got.codes("group", "partition")
     by = order_by(whose, got.offset)  # What a group received, across its consumers.
     gaps = np.flatnonzero((np.diff(whose[by]) == 0) & (np.diff(got.offset[by]) > 1))
-    low, high = np.append(steps, by[gaps]), np.append(steps + 1, by[gaps + 1])
+    low = np.append(steps, by[gaps])
+    high = np.append(steps + 1, by[gaps + 1])
     # Find the missing records between two deliveries by coding all three in one order of partition and offset.
     codes = (missing + got[low] + got[high]).codes("partition", "offset")
     positions, before, after = np.split(codes, [len(missing), len(missing) + len(low)])
@@ -194,11 +200,13 @@ def durability(p: Partitions) -> Finding:
     sure = got.held[low[step]] & (step < len(steps))
     by = order_by(case, ~sure, step)
     passed, which = np.unique(case[by], return_index=True)
-    step, sure = step[by[which]], sure[by[which]]
+    step = step[by[which]]
+    sure = sure[by[which]]
     why = UNASSIGNED if (~sure & (step < len(steps))).any() else HANDED_OVER
 
     def describe(i: int) -> Violation:
-        at, (before, after) = int(missing.at[passed[i]]), got.at[[low[step[i]], high[step[i]]]].tolist()
+        at = int(missing.at[passed[i]])
+        before, after = got.at[[low[step[i]], high[step[i]]]].tolist()
         offsets = [p.value("partition.offset", position) for position in (before, after)]
         return p.violation(
             "acknowledged-record-lost",
@@ -269,7 +277,8 @@ def ownership(p: Partitions) -> Finding:
     assigned = p.named("partition.assign")
     late = p.delivered[(p.delivered.since >= 0) & ~p.delivered.held]
     late = late[::-1].first("since")  # The last one after each revocation is late if any is.
-    given, taken = p.assignments(late.since), p.assignments(np.flatnonzero(assigned))
+    given = p.assignments(late.since)
+    taken = p.assignments(np.flatnonzero(assigned))
     case, other = given.join(taken, "partition", "group")
     time = RealTime(p, np.concatenate([late.at, given.at, taken.at]))
     assigns = p.in_run(lambda run: run.shows(run.named("partition.assign")))
@@ -279,7 +288,9 @@ def ownership(p: Partitions) -> Finding:
     answers[case[proven]] = NO
 
     def describe(i: int) -> Violation:
-        at, revoked, new = int(late.at[i]), int(given.at[i]), int(taken.at[other[proven & (case == i)][0]])
+        at = int(late.at[i])
+        revoked = int(given.at[i])
+        new = int(taken.at[other[proven & (case == i)][0]])
         return p.violation(
             "work-after-revocation",
             f"{p.name(at)} got {p.offset(at)} after it had given up the partition and {p.name(new)} had been assigned "

@@ -35,7 +35,8 @@ def contiguous(p: Partitions) -> Finding:
 
 def _gaps(p: Partitions) -> Finding:
     """The deliveries that are not of the next known record after the previous one, or after a seek."""
-    got, known = p.delivered, (p.appended + p.delivered).first("partition", "offset")
+    got = p.delivered
+    known = (p.appended + p.delivered).first("partition", "offset")
     follows = np.append(False, p.follows)[: len(got)]
     before = np.where(follows, np.roll(got.at, 1), got.since)
     start = p.numbers("partition.offset")[before] + follows
@@ -43,12 +44,15 @@ def _gaps(p: Partitions) -> Finding:
     due = Records(got.at, got.partition, start, got.record)
     codes = (known + due).codes("partition", "offset")
     skipped = np.minimum(np.searchsorted(codes[: len(known)], codes[len(known) :]), len(known) - 1)
-    skips, repeats = (start < got.offset) & (known.offset[skipped] < got.offset), follows & (got.offset == start - 1)
+    skips = (start < got.offset) & (known.offset[skipped] < got.offset)
+    repeats = follows & (got.offset == start - 1)
     wrong = np.flatnonzero(judged & (skips | repeats))
 
     def describe(case: int) -> Violation:
         row = wrong[case]
-        at, earlier, proof = int(got.at[row]), int(before[row]), int(known.at[skipped[row]])
+        at = int(got.at[row])
+        earlier = int(before[row])
+        proof = int(known.at[skipped[row]])
         did = f"got {p.offset(at)} twice in a row" if repeats[row] else f"skipped the record at {p.offset(proof)}"
         return p.violation(
             "record-repeated" if repeats[row] else "record-skipped",
@@ -66,10 +70,12 @@ def _unread(p: Partitions) -> Finding:
     last = p.delivered.by("offset")[::-1].first("partition")
     record, delivery = missing.join(last, "partition")
     passed = missing.offset[record] < last.offset[delivery]
-    lost, later = missing[record[passed]], last.at[delivery[passed]]
+    lost = missing[record[passed]]
+    later = last.at[delivery[passed]]
 
     def describe(case: int) -> Violation:
-        at, other = int(lost.at[case]), int(later[case])
+        at = int(lost.at[case])
+        other = int(later[case])
         return p.violation(
             "record-never-read",
             f"No consumer got the acknowledged record at {p.offset(at)}, although {p.name(other)} got offset "
@@ -129,7 +135,8 @@ def _rejected(p: Partitions) -> Finding:
     proof = rejected.first("partition", "record").at[rejection]
 
     def describe(case: int) -> Violation:
-        at, other = int(got.at[delivery[case]]), int(proof[case])
+        at = int(got.at[delivery[case]])
+        other = int(proof[case])
         return p.violation(
             "rejected-record-delivered",
             f"{p.name(at)} got the record {p.value('partition.record', at)}, but {p.name(other)} was told that sending "

@@ -109,8 +109,10 @@ def _describe_avoidable(execution: Execution, text: str) -> Violation:
 def _describe_possible(execution: Execution, text: str, detection: Detection) -> Violation:
     """Describes the cut by the last event and the state of each process that the expression reads."""
     assert detection.cut is not None, "a possible state has its cut"
-    trace, order = execution.trace, execution.happens_before
-    states, fields = detection.states(), fields_of(parse(text))
+    trace = execution.trace
+    order = execution.happens_before
+    states = detection.states()
+    fields = fields_of(parse(text))
     witness = []
     for row in sorted(detection.cut.last.tolist(), key=lambda row: (int(order.lamport(row)), row)):
         state = states[trace.processes[trace.process[row]]]

@@ -31,8 +31,9 @@ from tracekit.trace.schema import Kind
 FIELDS = ("smr.machine", "smr.index", "smr.command", "smr.request", "smr.executed", "smr.state")
 
 
-NEARBY_INDICES, MAX_PICTURED = 2, 500
-"""How many indices a picture shows on each side of the one in question, and the most commands that it shows."""
+# How many indices a picture shows on each side of the one in question, and the most commands that it shows.
+NEARBY_INDICES = 2
+MAX_PICTURED = 500
 
 
 @immutable
@@ -82,7 +83,8 @@ class Machines(Timeline):
     @cached_property
     def steps(self) -> ReplicaSteps:
         """See `ReplicaSteps`."""
-        index, executed = self.numbers("smr.index"), self.flags("smr.executed", absent=True)
+        index = self.numbers("smr.index")
+        executed = self.flags("smr.executed", absent=True)
         command, request, state = (self.values(f"smr.{name}") for name in ("command", "request", "state"))
         events = self._events
         at = events.at
@@ -180,7 +182,8 @@ class Machines(Timeline):
 
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What each replica applied, at the indices around the one in question."""
-        steps, table = self.steps, Table(self, positions)
+        steps = self.steps
+        table = Table(self, positions)
         last = steps[steps.at == positions[-1]]
         own = self.applied & isin(steps.machine, last.machine)
         indices = unique(steps.index[own])
@@ -213,7 +216,8 @@ def slot_agreement(machines: Machines) -> Finding:
     def describe(alike: ReplicaSteps) -> Violation:
         _, pair = first_difference(alike, "command")
         commands = [machines.value("smr.command", at) for at in pair.at]
-        names, index = [machines.name(at) for at in pair.at], pair.index[0]
+        names = [machines.name(at) for at in pair.at]
+        index = pair.index[0]
         return machines.violation(
             "different-commands-applied",
             f"{both(names)} applied different commands at {machines.where(pair)}: {commands[0]} and {commands[1]}. "
@@ -264,15 +268,19 @@ def state(machines: Machines) -> Finding:
 def prefix(machines: Machines) -> Finding:
     """A replica applies command i + 1 only to the state after command i."""
     chosen = np.flatnonzero(machines.applied & (machines.index_before >= 0))
-    known, before = machines.steps[chosen], machines.index_before[chosen]
+    known = machines.steps[chosen]
+    before = machines.index_before[chosen]
 
     def describe(case: int) -> Violation:
         at, index, last = (int(column[case]) for column in (known.at, known.index, before))
-        name, command = machines.name(at), machines.value("smr.command", at)
-        anomaly, why = "applied-again", f"again, although its state already included commands up to {last}"
+        name = machines.name(at)
+        command = machines.value("smr.command", at)
+        anomaly = "applied-again"
+        why = f"again, although its state already included commands up to {last}"
         if index > last + 1:
             missing = f"command {last + 1}" if index == last + 2 else f"commands {last + 1} to {index - 1}"
-            anomaly, why = "applied-too-early", f"without {missing}"
+            anomaly = "applied-too-early"
+            why = f"without {missing}"
         return machines.violation(
             anomaly,
             f"{name} applied command {index} ({command}) {why}. Commands must be applied in order, each once.",
@@ -310,8 +318,10 @@ def exactly_once(machines: Machines) -> Finding:
     repeated = _Repeated(again, earlier[again])
 
     def describe(case: int) -> Violation:
-        first, second = int(repeated.earlier[case]), int(repeated.at[case])
-        name, request = machines.name(steps.at[second]), machines.value("smr.request", steps.at[second])
+        first = int(repeated.earlier[case])
+        second = int(repeated.at[case])
+        name = machines.name(steps.at[second])
+        request = machines.value("smr.request", steps.at[second])
         restarts = first + 1 + np.flatnonzero(steps.restart[first + 1 : second])[-1:]
         kept = "".join(
             f" It had restarted ({machines.event(steps.at[r])})"
@@ -345,7 +355,9 @@ def exactly_once(machines: Machines) -> Finding:
 
 def _executed_again(machines: Machines, executed: Bool) -> Int64:
     """For each step, the earlier step whose request it repeats while the state still contains it; -1 if none."""
-    steps, applied, n = machines.steps, machines.applied, len(machines.steps)
+    steps = machines.steps
+    applied = machines.applied
+    n = len(machines.steps)
     # A restart that does not state its index resumes just before the next applied command.
     following = np.minimum.accumulate(np.where(applied, np.arange(n), n)[::-1])[::-1]
     there = np.minimum(following, n - 1)
@@ -353,7 +365,8 @@ def _executed_again(machines: Machines, executed: Bool) -> Int64:
     state = np.where(steps.restart & (steps.index < 0), recovered, steps.index)
     chosen = np.flatnonzero(executed | (~applied & ((steps.index >= 0) | steps.restart)))
     request = np.where(executed, steps.codes("replica", "request"), -1)[chosen]
-    again, earlier = np.empty(len(chosen), np.int64), np.full(n, -1)
+    again = np.empty(len(chosen), np.int64)
+    earlier = np.full(n, -1)
     loops = kernels("smr", work=len(machines.rows))
     loops.executed_again(steps.replica[chosen], request, state[chosen], int(request.max(initial=-1)) + 1, again)
     earlier[chosen[again >= 0]] = chosen[again[again >= 0]]

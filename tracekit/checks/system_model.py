@@ -68,7 +68,8 @@ def _failed(execution: Execution) -> bool:
       method="declared network, measured delays, recorded faults")  # fmt: skip
 def system_model(f: Faults) -> Finding:
     """How timely the network was, and which processes failed in which way (measured, never a failure)."""
-    run, delays = f.trace.run, f.execution.derive(Delays)
+    run = f.trace.run
+    delays = f.execution.derive(Delays)
     measured = FITTING[fit(delays)["fits"]] if len(delays.arrivals) else None
     declared = NETWORKS.get(run.network or "")
     processes = run.n or len([name for name in f.names if name != NEMESIS])

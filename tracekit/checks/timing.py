@@ -33,8 +33,9 @@ STABILIZATION_FACTOR = 2
 """The factor by which the bound must fall for the early part of a run to count as unstable."""
 OUTAGES = ("crash", "kill", "pause")
 """The faults during which a process is not up."""
-SYNCHRONY, PARTIAL_SYNCHRONY = "synchrony", "partial synchrony"
-"""The timing models, as the fact ``fits`` names them."""
+# The timing models, as the fact ``fits`` names them.
+SYNCHRONY = "synchrony"
+PARTIAL_SYNCHRONY = "partial synchrony"
 
 
 @immutable
@@ -67,7 +68,8 @@ class Delays(Channels):
         column = self.trace.get(self.clock)
         if column is None or column.values.dtype != np.int64:
             column = Column(np.zeros(len(self.trace), np.int64), np.zeros(len(self.trace), np.bool_))
-        self.time, self.timed = column.values, column.present
+        self.time = column.values
+        self.timed = column.present
 
     def text(self, row: int) -> str:
         """What an event did, with the clock's reading."""
@@ -114,7 +116,8 @@ class Delays(Channels):
 )  # fmt: skip
 def synchrony(d: Delays) -> Finding:
     """Messages arrive within the declared bound: always, or from the declared time of stabilization on."""
-    guesses, measured = hints(d), fit(d) if len(d.arrivals) else {}
+    guesses = hints(d)
+    measured = fit(d) if len(d.arrivals) else {}
     phrases = [_describe_fit(measured)] if measured else []
     if guesses:
         more = f" ({count(len(guesses) - 1, 'more guess')} in the report)" if len(guesses) > 1 else ""
@@ -139,8 +142,11 @@ def synchrony(d: Delays) -> Finding:
 
 def in_time(d: Delays) -> Iterator[Finding]:
     """A message that arrives does so by max(sent, stabilization) plus the bound."""
-    arrivals, sender, receiver = d.arrivals, d.trace.process[d.arrivals.send], d.trace.process[d.arrivals.at]
-    bounds, total = d.trace.run.bounds, len(arrivals)
+    arrivals = d.arrivals
+    sender = d.trace.process[d.arrivals.send]
+    receiver = d.trace.process[d.arrivals.at]
+    bounds = d.trace.run.bounds
+    total = len(arrivals)
     unjudged = arrivals.at[d.skew[sender, receiver] == UNDECLARED]
     undeclared = Statement(
         Why.UNDECLARED, "the clock skew between its sender and its receiver is not declared (bounds.skew_ns)"
@@ -162,7 +168,8 @@ def in_time(d: Delays) -> Iterator[Finding]:
 
 def eventually(d: Delays) -> Iterator[Finding]:
     """A reliable channel delivers to a live process, and so it must deliver by the deadline."""
-    trace, sends = d.trace, d.messages.undelivered
+    trace = d.trace
+    sends = d.messages.undelivered
     if not trace.run.channels.get("reliable"):
         return
     sends = sends[(d.peer[sends] >= 0) & d.timed[sends]]
@@ -185,8 +192,10 @@ def eventually(d: Delays) -> Iterator[Finding]:
 
 def fit(d: Delays) -> dict[str, Any]:
     """Measures the largest delay, the largest in the second half of the run, and since when none was larger."""
-    sent, delay = d.arrivals.sent, d.arrivals.delay
-    largest, later = int(delay.max()), int(delay[len(delay) // 2 :].max())
+    sent = d.arrivals.sent
+    delay = d.arrivals.delay
+    largest = int(delay.max())
+    later = int(delay[len(delay) // 2 :].max())
     over = np.flatnonzero(delay > later)
     partial = len(delay) >= MIN_MESSAGES and len(over) > 0 and later * STABILIZATION_FACTOR <= largest
     return {
@@ -216,7 +225,8 @@ def hints(d: Delays) -> list[str]:
     sends = d.messages.undelivered
     sends = sends[(d.peer[sends] >= 0) & d.timed[sends]]
     sends = _unexplained(d, sends)
-    to, processes = d.peer[sends], d.trace.processes
+    to = d.peer[sends]
+    processes = d.trace.processes
     after = d.time[sends] > d.last_seen[to]
     # A message that was sent just before a log or the run ended may still have been in flight.
     due = d.time[sends] + int(d.arrivals.delay.max(initial=0))
@@ -236,20 +246,25 @@ def hints(d: Delays) -> list[str]:
 
 def _unexplained(d: Delays, sends: Int64) -> Int64:
     """The undelivered messages that no recorded fault explains: a drop, or an outage before they could have arrived."""
-    trace, ids = d.trace, d.trace.get("message")
-    drops, faults = trace.named("fault.drop"), np.flatnonzero(trace.is_kind(*FAULTS) & d.timed)
+    trace = d.trace
+    ids = d.trace.get("message")
+    drops = trace.named("fault.drop")
+    faults = np.flatnonzero(trace.is_kind(*FAULTS) & d.timed)
     if ids is not None:
         sends = sends[~isin(ids.values[sends], ids.values[drops & ids.present])]
     if not len(sends):
         return sends
-    sends, faults = sends[order_by(d.time[sends])], faults[~drops[faults]]
-    sent, explained = d.time[sends], np.zeros(len(sends), np.bool_)
+    sends = sends[order_by(d.time[sends])]
+    faults = faults[~drops[faults]]
+    sent = d.time[sends]
+    explained = np.zeros(len(sends), np.bool_)
     longest = int(d.arrivals.delay.max(initial=0))
     for episode in episodes(trace, faults[order_by(d.time[faults])].tolist()):
         begin = int(d.time[episode.start]) - longest
         end = len(sent) if episode.end is None else np.searchsorted(sent, d.time[episode.end], side="right")
         during = slice(np.searchsorted(sent, max(begin, NO_READING)), end)
-        sender, receiver = trace.process[sends[during]], d.peer[sends[during]]
+        sender = trace.process[sends[during]]
+        receiver = d.peer[sends[during]]
         if episode.state == "partition":
             side = np.full(len(trace.processes) + 1, -1)
             for number, group in enumerate(episode.groups):
@@ -264,7 +279,9 @@ def _unexplained(d: Delays, sends: Int64) -> Int64:
 
 def _equivocations(d: Delays) -> Iterator[str]:
     """Describes events that reuse a message id or a sequence number of their process with different contents."""
-    trace, messages, program = d.trace, d.messages, d.execution.program_order
+    trace = d.trace
+    messages = d.messages
+    program = d.execution.program_order
     message_columns = [column for name, column in trace.columns.items() if is_content(name)]
     sends = messages.sends[: None if message_columns else 0]
     sends = sends[np.bincount(messages.identity[sends], minlength=1)[messages.identity[sends]] > 1]
@@ -276,7 +293,8 @@ def _equivocations(d: Delays) -> Iterator[str]:
         ("message id", sends, messages.identity, message_columns),
         ("place", rows, trace.seq, [Column(trace.kind), *event_columns]),
     ):
-        before, after = events[:-1], events[1:]
+        before = events[:-1]
+        after = events[1:]
         same = (trace.process[after] == trace.process[before]) & (number[after] == number[before])
         repeats = _differing(contents, before[same], after[same])
         if len(repeats):

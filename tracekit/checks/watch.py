@@ -78,11 +78,13 @@ class Watches(Timeline):
     def watches(self) -> Groups[WatchSteps]:
         """Each watch with its steps in order. A creation begins a new watch, and so does a restart of the client."""
         create, event, progress = (self.named(f"watch.{name}") for name in ("create", "event", "progress"))
-        incarnation, name = np.cumsum(self.first | self.kind(Kind.CRASH, Kind.RESTART)), self.values("watch.id")
+        incarnation = np.cumsum(self.first | self.kind(Kind.CRASH, Kind.RESTART))
+        name = self.values("watch.id")
         at = np.flatnonzero(create | event | progress)
         at = at[order_by(incarnation[at], name[at])]
         begins = create[at] | (np.diff(incarnation[at], prepend=0) != 0) | (np.diff(name[at], prepend=0) != 0)
-        key, revision = self.values("watch.key", partial(bisect_left, self.keys)), self.numbers("watch.revision")
+        key = self.values("watch.key", partial(bisect_left, self.keys))
+        revision = self.numbers("watch.revision")
         steps = WatchSteps(at, key[at], revision[at], np.cumsum(begins), event[at], progress[at])
         return steps[create[at] | (steps.revision >= 0)].per("watch")
 
@@ -95,7 +97,8 @@ class Watches(Timeline):
     @cached_property
     def written(self) -> Changes:
         """Acknowledged writes."""
-        key, revision = self.values("key", partial(bisect_left, self.keys)), self.numbers("history.revision")
+        key = self.values("key", partial(bisect_left, self.keys))
+        revision = self.numbers("history.revision")
         wrote = self.kind(Kind.OK) & (self.texts("f", lambda f: f in WRITES) == 1)
         at = np.flatnonzero(wrote & (key >= 0) & (revision >= 0))
         return Changes(at, key[at], revision[at])
@@ -136,7 +139,8 @@ class Watches(Timeline):
         """What each client saw around a missed revision, or else what the watch reported, in order."""
         if "missed" not in facts:
             return self._picture_reports(positions)
-        table, near = Table(self, positions), self.events[np.abs(self.events.revision - facts["revision"]) <= 3]
+        table = Table(self, positions)
+        near = self.events[np.abs(self.events.revision - facts["revision"]) <= 3]
         for at, key, revision in zip(near.at, near.key, near.revision, strict=True):
             table.add(at, self.name(at), str(revision), self.keys[key], wrong=False)
         table.add(positions[-1], facts["process"], str(facts["revision"]), f"missed {facts['key']}")
@@ -144,7 +148,8 @@ class Watches(Timeline):
         return table.picture("The keys that each client saw change, by revision", map(str, revisions))
 
     def _picture_reports(self, positions: Sequence[int]) -> Mapping[str, Any] | None:
-        table, events = Table(self, positions), self.events
+        table = Table(self, positions)
+        events = self.events
         own = events[isin(events.watch, events.watch[events.at == positions[-1]])]
         shown = np.flatnonzero(isin(own.at, positions))
         for k in np.unique(np.clip(shown[:, None] + [-1, 0, 1], 0, len(own) - 1)):
@@ -161,7 +166,9 @@ def unique(w: Watches) -> Finding:
     """A watch reports a change at most once."""
 
     def describe(alike: WatchSteps) -> Violation:
-        name, key, revision = w.name(alike.at[0]), w.keys[alike.key[0]], alike.revision[0]
+        name = w.name(alike.at[0])
+        key = w.keys[alike.key[0]]
+        revision = alike.revision[0]
         return w.violation(
             "watch-event-repeated",
             f"{name} saw the change of {key} at revision {revision} twice in one watch. A watch must report each "
@@ -183,7 +190,9 @@ def ordered(w: Watches) -> Finding:
     def describe(case: tuple[WatchSteps, int]) -> Violation:
         watch, step = case
         reached = watch.done if watch.event[step] else watch.reported
-        ahead, name, revision = int(np.argmax(reached[:step])), w.name(watch.at[step]), watch.revision[step]
+        ahead = int(np.argmax(reached[:step]))
+        name = w.name(watch.at[step])
+        revision = watch.revision[step]
         saw = "saw revision" if watch.event[step] else "got a progress notification for revision"
         how = "after a progress notification for" if watch.progress[ahead] else "in a watch that starts at"
         return w.violation(
@@ -214,7 +223,8 @@ def atomic(w: Watches) -> Finding:
 
     def describe(case: int) -> Violation:
         alike = events[(events.watch == split.watch[case]) & (events.revision == split.revision[case])]
-        steps, name = sorted([int(alike.at[0]), int(split.at[case])]), w.name(split.at[case])
+        steps = sorted([int(alike.at[0]), int(split.at[case])])
+        name = w.name(split.at[case])
         return w.violation(
             "watch-revision-split",
             f"{name} got the changes of revision {split.revision[case]} in separate responses. A watch must report a "
@@ -243,8 +253,10 @@ def own_keys(w: Watches) -> Finding:
     foreign = np.flatnonzero((events.key < created.key) | (events.key >= high))
 
     def describe(case: int) -> Violation:
-        start, at = int(created.at[foreign[case]]), int(events.at[foreign[case]])
-        name, key = w.name(at), w.keys[events.key[foreign[case]]]
+        start = int(created.at[foreign[case]])
+        at = int(events.at[foreign[case]])
+        name = w.name(at)
+        key = w.keys[events.key[foreign[case]]]
         return w.violation(
             "watch-event-unwatched",
             f"{name} saw a change of {key}, which it does not watch. A watch must report only its own keys.",
@@ -260,7 +272,8 @@ def own_keys(w: Watches) -> Finding:
 )  # fmt: skip
 def complete(w: Watches) -> Finding:
     """A watch that has moved past a revision has reported its changes."""
-    gaps, unknown = [], []
+    gaps = []
+    unknown = []
     for watch in w.watches:
         due = w.due(watch)
         if due is None:
@@ -270,8 +283,11 @@ def complete(w: Watches) -> Finding:
 
     def describe(case: tuple[WatchSteps, Changes, int]) -> Violation:
         watch, missed, more = case
-        name, key, revision = w.name(watch.at[0]), w.keys[missed.key[0]], missed.revision[0]
-        passed, proof = int(np.argmax(watch.done >= revision)), missed.at[0]
+        name = w.name(watch.at[0])
+        key = w.keys[missed.key[0]]
+        revision = missed.revision[0]
+        passed = int(np.argmax(watch.done >= revision))
+        proof = missed.at[0]
         change = f"writes to {key} at revision {revision}" if w.kind(Kind.OK)[proof] else w.text(proof)
         others = f" It missed {count(more, 'more change')}." if more else ""
         return w.violation(

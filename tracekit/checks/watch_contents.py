@@ -18,8 +18,9 @@ from tracekit.history.canonical import json_text
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
-DELETED, UNKNOWN = -2, -1
-"""In place of a value's code."""
+# In place of a value's code.
+DELETED = -2
+UNKNOWN = -1
 FIRST_REVISION = 1
 """The revision of an empty store."""
 UNRECORDED = Statement(
@@ -74,7 +75,8 @@ class Contents(Watches):
         key = self.values("key", partial(bisect_left, self.keys))
         calls = np.flatnonzero((self.texts("f", lambda f: f not in ("read", "get")) == 1) & (key >= 0))
         writes = Versions(calls, key[calls], self.numbers("history.revision")[calls], self.value_left[calls])
-        invoked, acknowledged = self.kind(Kind.INVOKE)[calls], self.kind(Kind.OK)[calls]
+        invoked = self.kind(Kind.INVOKE)[calls]
+        acknowledged = self.kind(Kind.OK)[calls]
         settled = (acknowledged & (writes.revision >= 0)) | self.kind(Kind.FAIL)[calls]
         _, same = np.unique(writes.codes("key", "value"), return_inverse=True)
         unsettled = np.bincount(same, invoked) > np.bincount(same, settled)
@@ -108,7 +110,8 @@ def _has_types(execution: Execution) -> bool:
 )  # fmt: skip
 def content(w: Contents) -> Finding:
     """An event reports the change that was made at its revision."""
-    events, known = w.versions(w.events[w.present("watch.type")[w.events.at]]), w.versions(w.changes)
+    events = w.versions(w.events[w.present("watch.type")[w.events.at]])
+    known = w.versions(w.changes)
     event, change = events.join(known, "revision", "key")
     proof = np.full(len(events), -1)
     proof[event] = known.at[change]
@@ -124,7 +127,10 @@ def content(w: Contents) -> Finding:
 
     def describe(case: int) -> Violation:
         row = wrong[case]
-        at, other, key, revision = int(events.at[row]), int(proof[row]), w.keys[events.key[row]], events.revision[row]
+        at = int(events.at[row])
+        other = int(proof[row])
+        key = w.keys[events.key[row]]
+        revision = events.revision[row]
         if invented[row]:
             but = "no client wrote that value at that revision"
         elif misplaced[row]:
@@ -153,7 +159,8 @@ def _previous_changes(w: Contents) -> tuple[Versions, Bool]:
 
     If none is known, the key counts as deleted in the empty store, and `at` is -1.
     """
-    events, known = w.events, w.versions(w.changes).by("key", "revision")
+    events = w.events
+    known = w.versions(w.changes).by("key", "revision")
     codes = (Changes(known.at, known.key, known.revision) + events).codes("key", "revision")
     row = np.searchsorted(codes[: len(known)], codes[len(known) :]) - 1
     exists = (row >= 0) & (known.key[row] == events.key)
@@ -183,7 +190,8 @@ def previous(w: Contents) -> Finding:
     last, direct = _previous_changes(w)
     flagged = w.present("watch.created")[events.at] & direct & (last.value != UNKNOWN)
     misflagged = flagged & (w.flags("watch.created")[events.at] != (last.value == DELETED))
-    revision, value = w.numbers("watch.previous_revision")[events.at], w.coded("watch.previous_value")[events.at]
+    revision = w.numbers("watch.previous_revision")[events.at]
+    value = w.coded("watch.previous_value")[events.at]
     same = revision == last.revision
     stated = (revision >= 0) & (direct | (revision <= last.revision) | (revision >= events.revision))
     differs = (last.value == DELETED) | ((value != last.value) & (value != UNKNOWN) & (last.value != UNKNOWN))
@@ -191,7 +199,9 @@ def previous(w: Contents) -> Finding:
 
     def describe(case: int) -> Violation:
         row = wrong[case]
-        at, before, key = int(events.at[row]), int(last.at[row]), w.keys[events.key[row]]
+        at = int(events.at[row])
+        before = int(last.at[row])
+        key = w.keys[events.key[row]]
         if misflagged[row]:
             says = "created the key" if w.flags("watch.created")[at] else "did not create the key"
         else:

@@ -71,13 +71,15 @@ class Zab(Timeline):
     @cached_property
     def snapshot(self) -> Int64:
         """Shape (names,): the zxid of each server's newest snapshot; -1 if none is recorded."""
-        newest, at = np.full(len(self.names), -1), self.named("zab.snapshot")
+        newest = np.full(len(self.names), -1)
+        at = self.named("zab.snapshot")
         np.maximum.at(newest, self.process[at], self.numbers("zab.zxid")[at])
         return newest
 
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What every server has at the zxids in question."""
-        table, log = Table(self, positions), self.logged
+        table = Table(self, positions)
+        log = self.logged
         shown = log[isin(log.zxid, log.zxid[isin(log.at, positions)])].by("zxid")
         if "previous" in facts:
             for at, zxid, when in zip(positions, (facts["previous"], facts["zxid"]), ("first", "then"), strict=True):
@@ -105,7 +107,8 @@ def one_leader(zab: Zab) -> Finding:
     known = leaders[leaders.epoch >= 0].first("epoch", "server")
 
     def describe(rivals: Leaders) -> Violation:
-        names, epoch = [zab.name(at) for at in rivals.at], rivals.epoch[0]
+        names = [zab.name(at) for at in rivals.at]
+        epoch = rivals.epoch[0]
         return zab.violation(
             "two-leaders-in-epoch",
             f"{listed(names)} {'both' if len(names) == 2 else 'all'} led epoch {epoch}. "
@@ -131,7 +134,8 @@ def same_transaction(zab: Zab) -> Finding:
 
     def describe(alike: Transactions) -> Violation:
         pair = first_difference(alike, "digest")[1]
-        names, zxid = [zab.name(at) for at in pair.at], hex(pair.zxid[0])
+        names = [zab.name(at) for at in pair.at]
+        zxid = hex(pair.zxid[0])
         return zab.violation(
             "same-zxid-different-transaction",
             f"{both(names)} logged different transactions as {zxid}. A zxid must identify the same transaction on all "
@@ -158,7 +162,9 @@ def log_order(zab: Zab) -> Finding:
     falls = zab.links[zab.links.zxid < zab.links.previous]
 
     def describe(case: int) -> Violation:
-        name, zxid, previous = zab.name(falls.at[case]), hex(falls.zxid[case]), hex(falls.previous[case])
+        name = zab.name(falls.at[case])
+        zxid = hex(falls.zxid[case])
+        previous = hex(falls.previous[case])
         return zab.violation(
             "zxid-out-of-order",
             f"{name} logged {zxid} after {previous}. A server must log transactions in zxid order.",
@@ -177,15 +183,19 @@ def same_history(zab: Zab) -> Finding:
     """Servers that replay a transaction replay the same one before it."""
     links = zab.links[zab.links.previous < zab.links.zxid]
     # A snapshot from the leader leaves holes and abandoned proposals in the log before it.
-    snapshot, consecutive = zab.snapshot[zab.process[links.at]], links.previous + 1 == links.zxid
+    snapshot = zab.snapshot[zab.process[links.at]]
+    consecutive = links.previous + 1 == links.zxid
     replayed = consecutive | (links.previous >= snapshot)
-    groups, sure = links[replayed].per("zxid"), replayed & (consecutive | (snapshot >= 0))
+    groups = links[replayed].per("zxid")
+    sure = replayed & (consecutive | (snapshot >= 0))
     disputed = groups.where(groups.differ("previous")).facts
     unsure = disputed[isin(disputed.at, links.at[~sure])].first("zxid")
 
     def describe(alike: Links) -> Violation:
         pair = first_difference(alike, "previous")[1].by("previous")
-        (lacks, has), (earlier, extra), zxid = map(zab.name, pair.at), map(hex, pair.previous), hex(pair.zxid[0])
+        lacks, has = map(zab.name, pair.at)
+        earlier, extra = map(hex, pair.previous)
+        zxid = hex(pair.zxid[0])
         return zab.violation(
             "histories-diverge",
             f"{has} has {extra} before {zxid}, but {lacks} goes from {earlier} straight to {zxid}, and no snapshot "

@@ -358,7 +358,8 @@ def command(
     sources = find_files(traces)
     _validate_outputs(sources.on_disk, config, known, report, [file for _, file in files])
     avoid_pandas_import()
-    resources, context = Resources(max_memory, engine, scratch, horizon), click.get_current_context()
+    resources = Resources(max_memory, engine, scratch, horizon)
+    context = click.get_current_context()
     is_stopped = context.with_resource(interruptible())
     advance = context.with_resource(stages())
     analyst = context.with_resource(Analyst(resources, advance, for_report=bool(report)))
@@ -374,7 +375,10 @@ def command(
     for error in inputs.errors.values():
         if error.help or error.kind is not ErrorKind.UNKNOWN_FORMAT:  # One such error speaks for all.
             _warn(str(error))
-    checked, pages, arguments, among = [], [], [], len(runs) + len(inputs.errors)
+    checked = []
+    pages = []
+    arguments = []
+    among = len(runs) + len(inputs.errors)
     start_check = context.with_resource(check_progress(advance, named=len(runs) == 1))
     for paths, result in analyst.check_all(runs, config, shell.command(*sys.argv[1:]), start_check, is_stopped):
         advance("", 0, 0)
@@ -382,7 +386,8 @@ def command(
             inputs.errors[paths[0]] = result
             _warn(str(result))
             continue
-        execution, result = result.execution, replace(result, notes=(*result.notes, *unused), execution=None)
+        execution = result.execution
+        result = replace(result, notes=(*result.notes, *unused), execution=None)
         run = CheckedRun(result, tuple(paths))
         checked.append(known.apply(run, widen=update_baseline) if known else run)
         if report and execution:
@@ -394,7 +399,8 @@ def command(
     if left_out := sum(NOT_CHECKED in run.result for run in checked):
         _warn(f"interrupted: {count(left_out, 'run')} not checked")
     outcome = _deliver(Outcome(checked, inputs.errors, len(inputs.skipped)), known, update_baseline, shown, files)
-    reported, unwritten = None, list(outcome.unwritten)
+    reported = None
+    unwritten = list(outcome.unwritten)
     if report and pages:
         with _collect_error(unwritten), status("writing the report"):
             from tracekit.report.html import write_report
@@ -437,7 +443,8 @@ def _collect_error(errors: list[TracekitError]) -> Iterator[None]:
 
 def _destinations(outputs: Iterable[str]) -> tuple[str, list[tuple[str, str]]]:
     """The format of standard output, and the other formats with their files."""
-    shown, files = [], []
+    shown = []
+    files = []
     for output in dict.fromkeys(outputs):
         name, to_file, file = output.partition("=")
         at = f"--format {output}"

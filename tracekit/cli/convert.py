@@ -116,7 +116,8 @@ def command(
     with status(f"writing {output}"):
         if export.window is not None and (where or around):
             rows = _window(trace, where or "", around)
-            left_out, events = export.window(trace, Path(output), rows), f"{len(rows):,} of {events}"
+            left_out = export.window(trace, Path(output), rows)
+            events = f"{len(rows):,} of {events}"
         else:
             left_out = export.write(trace, Path(output))
     aside = f", {trace.set_aside}" if trace.set_aside.count else ""

@@ -122,7 +122,9 @@ class Terminal:
         for name in sorted(set(status.missing) - self._told):
             self.note(f"waiting for {name}, which does not exist yet")
         self._told |= set(status.missing)
-        line, last, now = clean(describe_status(status)), self._last, time.monotonic()
+        line = clean(describe_status(status))
+        last = self._last
+        now = time.monotonic()
         if sys.stderr.isatty():
             emit(f"\r{line[: width() - 1]}\x1b[K", err=True, end="")
             self._has_line = True
@@ -132,7 +134,8 @@ class Terminal:
         has_changed = (last is None or _gist(last) != _gist(status)) and bool(status.events or not status.is_behind)
         if is_urgent or (has_changed and now >= self._due):
             emit(line, err=True)
-            self._last, self._due = status, now + self._pause_s
+            self._last = status
+            self._due = now + self._pause_s
             self._pause_s = min(2 * self._pause_s, PROGRESS_LINE_S)
 
     def clear(self) -> None:
@@ -154,7 +157,8 @@ def describe_status(status: Status) -> str:
         parts.append(f"waiting for {_some(status.missing)}")
     if status.silent:
         names = sorted(status.silent, key=lambda name: -status.holding_back.get(name, 0))
-        is_one, waiting = len(names) == 1, status.holding_back.get(names[0])
+        is_one = len(names) == 1
+        waiting = status.holding_back.get(names[0])
         part = f"{_some(names)} {'has' if is_one else 'have'} been silent for {min(status.silent.values()):,.0f} s"
         held = f", and {count(waiting, 'event')} {'is' if waiting == 1 else 'are'} waiting for " if waiting else ""
         parts.append(part + held + ("" if not waiting else "it" if is_one else names[0]))
@@ -189,10 +193,8 @@ def followed(
     resources.validate()
     for format in filter(is_function, config.settings(*names).from_):
         raise refuse(f"--from {format}", "a reader function needs the finished file", "remove --follow")
-    horizon, terminal = (
-        HORIZON if resources.horizon is None else resources.horizon,
-        Terminal(shown, _known_to(known, names)),
-    )
+    horizon = HORIZON if resources.horizon is None else resources.horizon
+    terminal = Terminal(shown, _known_to(known, names))
     with ExitStack() as stack:
         stack.callback(terminal.clear)
         file = _open_state(state, names, describe_task(names, config, horizon), terminal)
@@ -241,19 +243,25 @@ def _resume(
     file: StateFile | None, is_named: bool, names: Sequence[str], terminal: Terminal
 ) -> tuple[Progress, tuple[str, ...]]:
     """Returns the saved progress or a new one, and a note about that. A state that nobody named is never an error."""
-    fresh, note = Progress(list(map(Log, names))), ""
+    fresh = Progress(list(map(Log, names)))
+    note = ""
     try:
         saved = file.load() if file else None
     except TracekitError as error:
         if is_named:
             raise
-        saved, note = None, f"starting from the beginning, because {error.summary}"
+        saved = None
+        note = f"starting from the beginning, because {error.summary}"
     if saved and not is_named and (gone := _replaced_logs(saved.logs)):
-        saved, note = None, f"starting from the beginning, because {gone[0]} no longer has the lines read last time"
+        saved = None
+        note = f"starting from the beginning, because {gone[0]} no longer has the lines read last time"
     if file and saved:
         for log, name in zip(saved.logs, names, strict=True):
-            log.name, log.has_more, log.has_ended = name, True, False
-        events, printed = sum(log.events for log in saved.logs), len(saved.printed)
+            log.name = name
+            log.has_more = True
+            log.has_ended = False
+        events = sum(log.events for log in saved.logs)
+        printed = len(saved.printed)
         note = f"resuming after {count(events, 'event')} and {count(printed, 'violation')}, from {file.path}"
     if note:
         terminal.note(note)

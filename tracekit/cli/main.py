@@ -22,7 +22,9 @@ from tracekit.errors import TracekitError, nearest
 from tracekit.trace.memory import is_lack_of_memory, save_address_space, too_large
 from tracekit.version import TOOL
 
-EXIT_USAGE, EXIT_INTERNAL, EXIT_BROKEN_PIPE = 2, 101, 141
+EXIT_USAGE = 2
+EXIT_INTERNAL = 101
+EXIT_BROKEN_PIPE = 141
 HELPERS = {"completion", "encoding", "follow", "grouped", "main", "one_run", "output", "reading_options", "text"}
 
 

@@ -39,7 +39,8 @@ def run_options(function: F) -> F:
 
 def given_options(names: Iterable[str]) -> list[str]:
     """How the command line spells those of some parameters that the user has set."""
-    context, wanted = click.get_current_context(), set(names)
+    context = click.get_current_context()
+    wanted = set(names)
     return [
         option.opts[0]
         for option in context.command.params
@@ -59,7 +60,8 @@ def read_with_settings(
     from tracekit.trace.output import same_file
 
     given = dict(options)
-    config, paths = analyze.config_of(given.pop("config_file"), given.pop("no_config"), given), list[str]()
+    config = analyze.config_of(given.pop("config_file"), given.pop("no_config"), given)
+    paths: list[str] = []
 
     def gather(files: Files, joining: Config, read: Reader, **more: Any) -> Inputs:
         paths.extend(files.paths)

@@ -141,7 +141,8 @@ def command(
         return _explain(traces, why, settings)
     if unused := [option for option in given_options(settings) if option not in ALWAYS_USED]:
         raise click.UsageError(f"{unused[0]} requires --why")
-    skew, budget = settings["skew"], settings["budget"]
+    skew = settings["skew"]
+    budget = settings["budget"]
     formats = with_lines(settings["from_"], settings["lines"])
     execution = Execution(read_one(traces, formats), Options(skew_ns=round(skew * 1e9)))
     if browser:
@@ -205,9 +206,11 @@ def _around(execution: Execution, event: str) -> str:
     from tracekit.base.words import clean, count, wrapped
     from tracekit.report.lanes import lanes, neighbourhood
 
-    trace, order = execution.trace, execution.happens_before
+    trace = execution.trace
+    order = execution.happens_before
     row = row_of(execution, event)
-    before, after = len(order.past(row)), len(order.future(row))
+    before = len(order.past(row))
+    after = len(order.future(row))
     beside = int(order.concurrent(row, range(len(trace))).sum())
     fields = ", ".join(f"{name} {value}" for name, value in trace.fields(row).items())
     place = trace.source(row)

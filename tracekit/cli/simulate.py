@@ -34,7 +34,8 @@ class Protocols(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        name, known = args[0], self.list_commands(ctx)
+        name = args[0]
+        known = self.list_commands(ctx)
         if name not in known and not name.startswith("-"):
             near = nearest(name, known)
             raise TracekitError(
@@ -220,12 +221,15 @@ def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: st
     from tracekit.analysis.whole import analyze
     from tracekit.trace.parquet import write_parquet
 
-    events, done, result = 0, 0, None
+    events = 0
+    done = 0
+    result = None
     with status(f"{protocol.name}: {runs} runs") as say:
         for seed in range(simulation.seed, simulation.seed + runs):
             trace = protocol.simulate(replace(simulation, seed=seed), None)
             result = analyze(trace)
-            done, events = done + 1, events + len(trace)
+            done = done + 1
+            events = events + len(trace)
             if result.exit_code:
                 break
             say(f"{protocol.name}: {done} of {runs} runs hold, {events:,} events")

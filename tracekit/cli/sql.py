@@ -22,8 +22,9 @@ if TYPE_CHECKING:
     import pyarrow as pa
     from duckdb import DuckDBPyRelation
 
-SHOWN, BATCH = 100, 10_000
-"""The most rows shown in a table, and the number of rows written at a time."""
+# The most rows shown in a table, and the number of rows written at a time.
+SHOWN = 100
+BATCH = 10_000
 AS_TEXT = "columns(*)::varchar"
 NUMBER = re.compile(r"U?(TINY|SMALL|BIG|HUGE)?INT(EGER)?|DOUBLE|FLOAT|DECIMAL.*")
 

@@ -189,7 +189,9 @@ class _Lines:
         if not what:
             return
         if what != self.stage or done <= self.first_done:
-            self.stage, self.first_done, self.started = what, done, now
+            self.stage = what
+            self.first_done = done
+            self.started = now
         elif done < total and now - self.printed >= PROGRESS_LINE_S:
             self.printed = now
             left = (now - self.started) * (total - done) / (done - self.first_done)

@@ -100,10 +100,13 @@ def clock_texts(clocks: ListColumn, trace: Trace) -> Texts:
     """Formats vector clocks as JSON objects keyed by process."""
     assert isinstance(clocks.items, Column), "the schema's type was checked on read"
     names = enclose("", quote_all(trace.processes[: trace.components]), ":")
-    offsets, values, present = clocks.offsets, clocks.items.values, clocks.present
+    offsets = clocks.offsets
+    values = clocks.items.values
+    present = clocks.present
 
     def texts(start: int, end: int) -> pa.Array:
-        low, high = int(offsets[start]), int(offsets[end])
+        low = int(offsets[start])
+        high = int(offsets[end])
         first = np.repeat(offsets[start:end], np.diff(offsets[start : end + 1]))
         labels = pc.take(names, pa.array(np.arange(low, high) - first))
         entries = pc.binary_join_element_wise(labels, pa.array(values[low:high]).cast(pa.string()), "")

@@ -20,11 +20,13 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
     from networkx.drawing.nx_pydot import to_pydot
 
     window.limit(MAX_EVENTS, "Graphviz")
-    graph, trace = graph_of(window), window.trace
+    graph = graph_of(window)
+    trace = window.trace
     graph.graph["node"] = {"shape": "box", "style": "filled", "colorscheme": f"pastel1{COLOURS}", "fontname": "Arial"}
     for row, node in graph.nodes.items():
         lines = [clean(trace.event(row)), *wrapped(clean(shorten(window.execution.text(row))), 30)]
-        label, process = "\\n".join(line.translate(ESCAPES) for line in lines), int(trace.process[row])
+        label = "\\n".join(line.translate(ESCAPES) for line in lines)
+        process = int(trace.process[row])
         node.update(label=f'"{label}"', group=process, fillcolor=process % COLOURS + 1)
     for edge in graph.edges.values():
         edge.update({"style": "dashed"} if edge.pop("reason") == "message" else {"weight": 100})

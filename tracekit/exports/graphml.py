@@ -24,7 +24,8 @@ def graph_of(window: Window) -> nx.DiGraph[int]:
 
     graph: nx.DiGraph[int] = nx.DiGraph()
     graph.add_nodes_from(window.rows.tolist())
-    rows, last = window.rows[window.trace.kind[window.rows] != Kind.FAULT], dict[int, int]()
+    rows = window.rows[window.trace.kind[window.rows] != Kind.FAULT]
+    last: dict[int, int] = {}
     for row, process in zip(rows.tolist(), window.trace.process[rows].tolist(), strict=True):
         if process in last:
             graph.add_edge(last[process], row, reason="same process")
@@ -38,7 +39,8 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
     import networkx as nx
 
     window.limit(MAX_EVENTS, "GraphML")
-    graph, trace = graph_of(window), window.trace
+    graph = graph_of(window)
+    trace = window.trace
     for row, node in graph.nodes.items():
         fields = trace.fields(row) | {
             "event": trace.event(row),

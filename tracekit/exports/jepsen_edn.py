@@ -55,8 +55,10 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     # Entry 2k is the invocation of operation k, and 2k + 1 its completion. Operations that touch are concurrent.
     times = np.stack([operations.start, np.maximum(operations.start, operations.end)], axis=1).ravel()
     order = order_by(times, np.arange(len(times)) % 2)
-    process, free = np.empty(len(operations), np.int64), np.full(len(trace.processes), -1)
-    owner, below = operations.process.astype(np.int64), np.full(len(operations), -1)
+    process = np.empty(len(operations), np.int64)
+    free = np.full(len(trace.processes), -1)
+    owner = operations.process.astype(np.int64)
+    below = np.full(len(operations), -1)
     used = kernels("lanes", work=len(order)).lanes(order, owner, process, free, below)
 
     steps = recorded_steps(trace.columns)
@@ -64,7 +66,8 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
 
     def history(file: BinaryIO) -> None:
         for start, end in batches(len(order)):
-            which, completes = order[start:end] // 2, order[start:end] % 2 == 1
+            which = order[start:end] // 2
+            completes = order[start:end] % 2 == 1
             members = _members(trace, steps, operations, which, completes)
             write_lines(file, concatenate("{:index ", np.arange(start, end), ", :process ", process[which], members))
 
@@ -73,13 +76,16 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
 
 
 def _members(trace: Trace, steps: ListColumn | None, operations: Operations, which: Int64, completes: Any) -> pa.Array:
-    invoke, completion, outcome = operations.invoke[which], operations.completion[which], operations.outcome[which]
+    invoke = operations.invoke[which]
+    completion = operations.completion[which]
+    outcome = operations.outcome[which]
     f, key = (pc.coalesce(cells(trace, name, invoke), cells(trace, name, completion)) for name in ("f", "key"))
     reported = completion
     if steps is not None:  # After an error, clients list only the steps that they finished. Elle needs all the writes.
         asked, finished = (np.where(at >= 0, steps.offsets[at + 1] - steps.offsets[at], 0) for at in (invoke, reported))
         reported = np.where((outcome != Outcome.OK) & (finished < asked), invoke, completion)
-    given, got = _values(trace, steps, invoke), _values(trace, steps, reported)
+    given = _values(trace, steps, invoke)
+    got = _values(trace, steps, reported)
     # Jepsen repeats the argument in the completion, except for a read, where nil is a real result.
     reads = pc.is_in(f, pa.array(sorted(READS)))
     answer = pc.if_else(reads, got, pc.coalesce(got, given))
@@ -146,7 +152,8 @@ def _left_out(trace: Trace, operations: Operations, *, split: bool) -> tuple[str
     fields = [name for name, column in trace.columns.items() if name not in WRITTEN and column.present[rows].any()]
     lacks_lines = trace.set_aside.describe_relevant(lambda field: True) or trace.set_aside.losses.count
     unsure = operations.doubtful.any() or lacks_lines
-    early, risk = int((operations.invoke < 0).sum()), "a checker may report violations that never happened"
+    early = int((operations.invoke < 0).sum())
+    risk = "a checker may report violations that never happened"
     notes = {
         f"{count(len(trace) - len(rows), 'event')} other than client operations": len(rows) < len(trace),
         f"these fields: {listed(fields)}": fields,

@@ -49,7 +49,8 @@ def _diagram(window: Window, rows: Rows, width: int) -> str:
     lines = [f"participant p{p} as {_escape(trace.processes[p])}" for p in np.unique(trace.process[rows]).tolist()]
     for row in rows.tolist():
         words = clean(shorten(f"{trace.event(row)} {window.execution.text(row)}", width))
-        text, here = "<br/>".join(map(_escape, wrapped(words, 36))), f"p{trace.process[row]}"
+        text = "<br/>".join(map(_escape, wrapped(words, 36)))
+        here = f"p{trace.process[row]}"
         arrows = [
             f"p{trace.process[send]}->>{here}: {text}<br/>(sent at {_escape(trace.event(send))})"
             for send in window.sends[window.receives == row].tolist()

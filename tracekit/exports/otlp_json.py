@@ -77,7 +77,8 @@ def _attributes(columns: dict[str, pa.Array], some: slice, size: int) -> pa.Arra
 
 
 def _of_spans(table: SpanTable) -> _Spans:
-    trace, left_out = table.trace, ["span events, scopes, and attributes of resources other than service and instance"]
+    trace = table.trace
+    left_out = ["span events, scopes, and attributes of resources other than service and instance"]
     if others := int((~trace.named("span.start", "span.end", "span.send", "span.receive")).sum()):
         left_out.append(f"{count(others, 'event')} outside of spans, and the messages between them")
     start, end = _since_1970(*table.times(), left_out)
@@ -94,20 +95,24 @@ def _of_spans(table: SpanTable) -> _Spans:
         "status": concatenate('{"code":', table.failed() + 1, error, "}"),
         "links": _links(len(table), pa.array(owners, pa.int64()), *(pa.array(x, pa.string()) for x in (requests, ids))),
     }
-    service, instance = pc.coalesce(table.text("span.service"), process), table.text("span.instance")
+    service = pc.coalesce(table.text("span.service"), process)
+    instance = table.text("span.instance")
     resource = {"service.name": service, "service.instance.id": pc.if_else(pc.equal(instance, ""), None, instance)}
     return _Spans(resource, members, nested, table.attributes(), left_out)
 
 
 def _of_events(window: Window) -> _Spans:
     """Presents the run as one request. A receive is a consumer span that links to its message's producer."""
-    trace, rows = window.trace, window.rows
-    time, place = pa.array(window.times()[rows]), np.argsort(rows)
+    trace = window.trace
+    rows = window.rows
+    time = pa.array(window.times()[rows])
+    place = np.argsort(rows)
     left_out = [MEANING, *window.left_out]
     start, end = _since_1970(time, time, left_out)
     request = hashlib.sha256(trace.process.tobytes() + numbers_of(time).tobytes()).hexdigest()[:32]
     kind = np.full(len(trace), int(SpanKind.INTERNAL))
-    kind[window.sends], kind[window.receives] = SpanKind.PRODUCER, SpanKind.CONSUMER
+    kind[window.sends] = SpanKind.PRODUCER
+    kind[window.receives] = SpanKind.CONSUMER
     members = {
         "traceId": pa.repeat(request, len(rows)), "spanId": _ids(concatenate(rows + 1), 16),
         "name": window.labels(rows), "kind": pa.array(kind[rows]), "startTimeUnixNano": start, "endTimeUnixNano": end,

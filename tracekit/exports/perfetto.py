@@ -53,19 +53,22 @@ class _Writer:
     """Formats the members of trace events in batches."""
 
     def __init__(self, window: Window) -> None:
-        self.window, self.trace = window, window.trace
+        self.window = window
+        self.trace = window.trace
         self.time = window.times()
         self.rows = window.rows[np.argsort(self.time[window.rows])]
         self.time[self.rows] -= self.time[self.rows[:1]]
 
     def at(self, rows: Rows) -> pa.Array:
-        track, (whole, fraction) = self.trace.process[rows] + 1, np.divmod(self.time[rows], 1000)
+        track = self.trace.process[rows] + 1
+        whole, fraction = np.divmod(self.time[rows], 1000)
         digits = pc.ascii_lpad(concatenate(fraction), 3, "0")
         return concatenate(',"pid":', track, ',"tid":', track, ',"ts":', whole, ".", digits)
 
     def tracks(self) -> Iterator[pa.Array]:
         used = np.unique(self.trace.process[self.rows])
-        names, track = quote_all(self.trace.processes).take(used), concatenate(',"pid":', used + 1, ',"tid":', used + 1)
+        names = quote_all(self.trace.processes).take(used)
+        track = concatenate(',"pid":', used + 1, ',"tid":', used + 1)
         for what in ("process_name", "thread_name"):
             yield concatenate(f'"ph":"M","name":"{what}"', track, ',"args":{"name":', names, "}")
 
@@ -86,7 +89,8 @@ class _Writer:
                 yield concatenate(head, np.arange(start, end) + 1, self.at(rows[start:end]))
 
     def intervals(self) -> Iterator[pa.Array]:
-        operations, inside = self.window.execution.operations, np.append(self.window.inside, False)
+        operations = self.window.execution.operations
+        inside = np.append(self.window.inside, False)
         for what, column, (starts, ends) in (
             ("span", "span.name", span_rows(self.trace)),
             ("operation", "f", (operations.invoke, operations.completion)),

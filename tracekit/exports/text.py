@@ -35,14 +35,16 @@ def json_texts(column: AnyColumn, embedded: bool = False) -> Texts:
     """Returns a formatter for a column. `embedded` means that its strings are already JSON."""
     if isinstance(column, Column):
         return _scalars(column, embedded)
-    offsets, present = column.offsets, column.present
+    offsets = column.offsets
+    present = column.present
     if isinstance(column.items, Column):
         inside = _scalars(column.items, False)
     else:
         inside = json_objects({name: json_texts(member, name == "value") for name, member in column.items.items()})
 
     def texts(start: int, end: int) -> pa.Array:
-        low, high = int(offsets[start]), int(offsets[end])
+        low = int(offsets[start])
+        high = int(offsets[end])
         members = pc.fill_null(inside(low, high), "null")
         lists = pa.ListArray.from_arrays(
             pa.array((offsets[start : end + 1] - low).astype(np.int32)), members, mask=pa.array(~present[start:end])
@@ -53,7 +55,8 @@ def json_texts(column: AnyColumn, embedded: bool = False) -> Texts:
 
 
 def _scalars(column: Column, embedded: bool) -> Texts:
-    values, valid = column.values, column.valid
+    values = column.values
+    valid = column.valid
     if column.texts is not None:
         words = column.texts if embedded else quote_all(column.texts.to_pylist())
         return lambda start, end: pc.take(words, _to_arrow(column, start, end))

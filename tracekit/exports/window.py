@@ -38,14 +38,17 @@ class Window:
     """
 
     def __init__(self, trace: Trace, rows: Rows | None = None) -> None:
-        self.trace, self.execution = trace, Execution(trace)
+        self.trace = trace
+        self.execution = Execution(trace)
         order = self.execution.happens_before
         self.rows = order.linearized(np.arange(len(trace)) if rows is None else rows)
         self.inside = np.zeros(len(trace), np.bool_)
         self.inside[self.rows] = True
         edges = order.edges()
-        sent, received = self.inside[edges.sources], self.inside[edges.targets]
-        self.sends, self.receives = edges.sources[sent & received], edges.targets[sent & received]
+        sent = self.inside[edges.sources]
+        received = self.inside[edges.targets]
+        self.sends = edges.sources[sent & received]
+        self.receives = edges.targets[sent & received]
         cut = int((sent != received).sum())
         self.left_out = [f"the arrows of {count(cut, 'message')} with one end outside the window"] * (cut > 0)
 
@@ -64,8 +67,10 @@ class Window:
 
     def times(self) -> Rows:
         """Returns a time in ns for each event of the run. All differ, because viewers order events by time alone."""
-        recorded, times = self._clock(), np.zeros(len(self.trace), np.int64)
-        rows, steps = self.rows[order_by(recorded[self.rows])], MIN_GAP_NS * np.arange(len(self.rows))
+        recorded = self._clock()
+        times = np.zeros(len(self.trace), np.int64)
+        rows = self.rows[order_by(recorded[self.rows])]
+        steps = MIN_GAP_NS * np.arange(len(self.rows))
         times[rows] = np.maximum.accumulate(recorded[rows] - steps) + steps
         return times
 

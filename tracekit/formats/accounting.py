@@ -92,7 +92,10 @@ class Ledger(Rejects):
     ) -> None:
         super().__init__(source)
         self.excerpt = excerpt or Excerpt()
-        self.reader, self._text, self.unit, self.offset = reader, data, "line", first
+        self.reader = reader
+        self._text = data
+        self.unit = "line"
+        self.offset = first
         self.places: Int64 | None = None
         self.skipped: list[_Skipped] = []
         self.doubtful: list[Numbers] = []
@@ -136,7 +139,10 @@ class Ledger(Rejects):
 
     def in_records(self, lines: Int64, texts: pa.Array) -> Int64:
         """Counts records from here on, given every piece of the text with its line. Returns the records' numbers."""
-        self.unit, self.offset, self.places, self.texts = "record", 1, lines, texts
+        self.unit = "record"
+        self.offset = 1
+        self.places = lines
+        self.texts = texts
         self.status = np.zeros(len(lines), np.int8)
         return np.arange(1, len(lines) + 1)
 
@@ -146,7 +152,8 @@ class Ledger(Rejects):
         These are their first lines, unless records share a line. Other text must match `between`, or is not understood.
         """
         feeds = offsets_of(b"\n", self.data)
-        firsts, lasts = np.searchsorted(feeds, ranges[:, 0]) + 1, np.searchsorted(feeds, ranges[:, 1] - 1) + 1
+        firsts = np.searchsorted(feeds, ranges[:, 0]) + 1
+        lasts = np.searchsorted(feeds, ranges[:, 1] - 1) + 1
         if (firsts[1:] > lasts[:-1]).all():
             return self.in_lines(firsts, lasts, between)
         starts = np.append(0, ranges.reshape(-1))
@@ -283,7 +290,8 @@ class Ledger(Rejects):
 
             for group in groups:
                 if is_dismissed(group.shape, clues.dismissed):
-                    self.status[group.lines], relabelled[group.lines] = PASSED_OVER, DISMISSED
+                    self.status[group.lines] = PASSED_OVER
+                    relabelled[group.lines] = DISMISSED
             groups = [group for group in groups if not relabelled[group.lines[0]]]
         for group in groups:
             if trace is not None and not any(field == ANY_FIELD or field in trace for field in group.fields):
@@ -342,7 +350,8 @@ class Ledger(Rejects):
             for group in _by_shape(places[judged], some.texts.take(judged), judge):
                 fields = tuple(f for f in group.fields if some.lacking is None or f in some.lacking)
                 if fields or some.lacking is None:
-                    self.status[group.lines], rest[group.lines] = UNEXPLAINED, False
+                    self.status[group.lines] = UNEXPLAINED
+                    rest[group.lines] = False
                     yield group._replace(fields=fields)
         if len(places := np.flatnonzero(rest)):
             judge = Judge(clues, self.take(sample(np.flatnonzero(self.status == USED))), trace)
@@ -392,7 +401,8 @@ class Ledger(Rejects):
 
     def _set_aside(self, relabelled: NDArray[np.int8]) -> SetAsides:
         """Returns the skipped input. Lines that were dismissed or are harmless no longer count as unreadable."""
-        rejects, any_relabelled = Rejects(self.source), relabelled.any()
+        rejects = Rejects(self.source)
+        any_relabelled = relabelled.any()
         for lines, reason, text, field in self.skipped:
             if isinstance(text, str) and self.places is None and (not any_relabelled or _is_harmless(reason)):
                 if self.excerpt.is_whole or int(lines[0]) in self.excerpt.own:
@@ -435,15 +445,18 @@ def _by_shape(lines: Int64, texts: pa.Array, judge: Judge | None) -> Iterator[_G
     groups = 2 * shapes.codes.astype(np.int64) + hiding
     order = np.argsort(groups, kind="stable")
     for rows in sorted(np.split(order, np.flatnonzero(np.diff(groups[order])) + 1), key=len):
-        shape, example = shapes.labels[shapes.codes[rows[0]]], texts[int(rows[0])].as_py().rstrip("\r\n")
+        shape = shapes.labels[shapes.codes[rows[0]]]
+        example = texts[int(rows[0])].as_py().rstrip("\r\n")
         fields = (ANY_FIELD,) if hiding[rows[0]] else judge.fields(example, shape) if judge else ()
         yield _Group(shape, fields, lines[rows], example)
 
 
 def count_records(rejects: Rejects, reader: str, used: int) -> Account:
     """Returns the account of a file whose records have no lines of their own. Each reason to skip one is a shape."""
-    total, ignored = rejects.total, rejects.ignored
-    skipped, shapes = rejects.result(), []
+    total = rejects.total
+    ignored = rejects.ignored
+    skipped = rejects.result()
+    shapes = []
     for reason, number in rejects.whole.items():
         first = next((entry for entry in skipped.first if entry.reason == reason), None)
         example = f"{reason}: {first.text}" if first and first.text else reason

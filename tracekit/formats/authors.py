@@ -79,7 +79,8 @@ def goes_back(time: Int64, by: int) -> Bool:
 
 def cut_at_repeats(rows: Int64, key: Int64, time: Int64) -> Int64:
     """Marks with 1 the longest pause between any two of some rows that have the same key, as no single log has."""
-    cuts, order = np.zeros(len(time), np.int64), order_by(key)
+    cuts = np.zeros(len(time), np.int64)
+    order = order_by(key)
     again = np.diff(key[order]) == 0
     for first, second in zip(rows[order][:-1][again].tolist(), rows[order][1:][again].tolist(), strict=True):
         cuts[second - np.abs(np.diff(time[first : second + 1]))[::-1].argmax()] = 1
@@ -96,7 +97,8 @@ def in_time_order(server: Int64, piece: Int64, time: Int64) -> Int64:
 
 def neighbours(known: Bool, piece: Int64) -> tuple[Int64, Int64]:
     """For each row, the nearest known row of its piece at or above it, and at or below it; -1 if there is none."""
-    rows, last = np.arange(len(known)), len(known) - 1
+    rows = np.arange(len(known))
+    last = len(known) - 1
     above = np.maximum.accumulate(np.where(known, rows, -1))
     below = np.minimum.accumulate(np.where(known, rows, last + 1)[::-1])[::-1]
     has_below = (below <= last) & (piece[np.minimum(below, last)] == piece)
@@ -134,15 +136,20 @@ def find_authors(name: Int64, piece: Int64, time: Int64) -> Authors:
 
     name: a code, or -1 for a row that names no server.
     """
-    rows, names = np.arange(len(name)), np.append(name, -1)
+    rows = np.arange(len(name))
+    names = np.append(name, -1)
     first, last = neighbours(name >= 0, piece)
-    above, below = np.where(first < 0, names[last], names[first]), np.where(last < 0, names[first], names[last])
+    above = np.where(first < 0, names[last], names[first])
+    below = np.where(last < 0, names[first], names[last])
     # A stretch runs from one named row to the next. `pause` is the time before each of its later rows.
-    pause, stretch = np.abs(np.diff(time, prepend=time[:1])), np.append(-1, first[:-1])
+    pause = np.abs(np.diff(time, prepend=time[:1]))
+    stretch = np.append(-1, first[:-1])
     pause[(stretch < 0) | (piece != piece[stretch])] = 0
-    longest, by_length = np.zeros(len(name) + 1, np.int64), order_by(pause)
+    longest = np.zeros(len(name) + 1, np.int64)
+    by_length = order_by(pause)
     longest[stretch[by_length]] = by_length  # The last assignment wins.
-    cut, total = longest[first], time[last] - time[first]
+    cut = longest[first]
+    total = time[last] - time[first]
     is_clear = (pause[cut] > 0) & (pause[cut] >= CLEAR_PAUSE * (total - pause[cut]))
     doubtful = (name < 0) & (((above != below) & ~is_clear) | _is_crowded(name, piece, time, first))
     return Authors(np.where(rows < cut, above, below), above, below, doubtful)
@@ -155,7 +162,8 @@ def _is_crowded(name: Int64, piece: Int64, time: Int64, first: Int64) -> Bool:
     """
     named = np.flatnonzero(name >= 0)
     changes = (np.diff(name[named]) != 0) & (np.diff(piece[named]) == 0)
-    turns, earlier = named[1:][changes], named[:-1][changes]
+    turns = named[1:][changes]
+    earlier = named[:-1][changes]
     introduced = named[np.unique(piece[named] * len(name) + factorize(name[named])[1], return_index=True)[1]]
     merged = piece[turns[~isin(turns, introduced) | (time[turns] - time[earlier] < SECOND)]]
     other_wrote = np.full(len(name) + 1, -1)

@@ -40,7 +40,8 @@ def extract_groups(texts: pa.Array, expression: str) -> pa.StructArray:
     is_plain = isinstance(texts, pa.Array) and texts.type in (pa.string(), pa.large_string())
     if not is_plain or texts.nbytes < KERNEL_FROM:
         return by_re2(texts)
-    kind, program = by_re2(texts[:0]).type, compile_program(expression)
+    kind = by_re2(texts[:0]).type
+    program = compile_program(expression)
     if program is None or not program.groups or program.groups != [field.name for field in kind]:
         return pa.concat_arrays(by_slices(by_re2, texts))
     return pa.concat_arrays(by_slices(partial(_extract, kernels("captures", texts.nbytes), program, by_re2), texts))
@@ -50,7 +51,8 @@ def _extract(
     run: Kernels, program: Program, by_re2: Callable[[pa.Array], pa.StructArray], texts: pa.Array
 ) -> pa.StructArray:
     text, offsets = bytes_of(texts)
-    outcome, slots = np.empty(len(texts), np.int8), np.zeros((len(texts), 2 * len(program.groups)), np.int64)
+    outcome = np.empty(len(texts), np.int8)
+    slots = np.zeros((len(texts), 2 * len(program.groups)), np.int64)
     run.match_all(program.instructions, program.sets, text, offsets, outcome, slots)
     undecided = np.flatnonzero(outcome == UNDECIDED)
     matched = (outcome == MATCH) & numbers_of(texts.is_valid())

@@ -56,8 +56,10 @@ NAMES = {
     "become_candidate": "raft.become_candidate", "become_leader": "raft.become_leader", "replicate": "raft.propose",
     "commit": "raft.commit", "bootstrap": "raft.commit",
 }  # fmt: skip
-APPEND, ACK = "raft.append_entries", "raft.append_entries_response"
-REQUEST, VOTE = "raft.request_vote", "raft.request_vote_response"
+APPEND = "raft.append_entries"
+ACK = "raft.append_entries_response"
+REQUEST = "raft.request_vote"
+VOTE = "raft.request_vote_response"
 MESSAGES = {
     0: APPEND, 1: ACK, 3: REQUEST, 4: VOTE, "raft_append_entries": APPEND, "raft_append_entries_response": ACK,
     "raft_request_vote": REQUEST, "raft_request_vote_response": VOTE, "raft_request_pre_vote": "raft.pre_vote",
@@ -149,7 +151,8 @@ def read(path: Path) -> list[Trace]:
 
 
 def _replay(events: list[Event], path: str) -> Trace:
-    builder, nodes = TraceBuilder(), defaultdict[str, _Node](_Node)
+    builder = TraceBuilder()
+    nodes = defaultdict[str, _Node](_Node)
     with collector_paused():
         for event in _with_votes(events):
             builder.add({**nodes[event.node].row(event), "source": event.source})
@@ -201,15 +204,18 @@ def _is_from_driver(raw: Any) -> bool:
 
 
 def _event(msg: Any, source: str, line: int, after_gap: bool) -> Event:
-    state, function = msg["state"], typed(msg.get("event", msg)["function"], str)
-    node, role = _name(state.get("node_id", msg.get("node"))), state.get("leadership_state", msg.get("leadership"))
+    state = msg["state"]
+    function = typed(msg.get("event", msg)["function"], str)
+    node = _name(state.get("node_id", msg.get("node")))
+    role = state.get("leadership_state", msg.get("leadership"))
     commit = natural(state["commit_idx"])
     if NAMES.get(function) == "raft.commit":
         commit = max(commit, natural(msg.get("args", msg).get("idx", 0)))
     added = msg.get("args", {}).get("configuration") or msg.get("new_configuration", {})
     active = [*msg.get("configurations", ()), *([added] if "nodes" in added else [])]
     configurations = [(natural(entry["idx"]), sorted(map(_name, entry["nodes"]))) for entry in active]
-    packet, message = msg.get("packet", msg.get("paket")), None
+    packet = msg.get("packet", msg.get("paket"))
+    message = None
     if packet and function.startswith("send_"):
         message = _message(packet, node, _name(msg.get("to_node_id", msg.get("to"))))
     elif packet and function.startswith("recv_"):
@@ -243,7 +249,8 @@ def _message(packet: Any, sender: str, receiver: str) -> Message | None:
         return Message(name, sender, receiver, None if reject else term, natural(packet["last_log_idx"]), reject=reject)
     if name == VOTE:
         return Message(name, sender, receiver, term, reject=False) if typed(packet["vote_granted"], bool) else None
-    index, log_term = natural(packet["last_committable_idx"]), natural(packet["term_of_last_committable_idx"])
+    index = natural(packet["last_committable_idx"])
+    log_term = natural(packet["term_of_last_committable_idx"])
     return Message(name, sender, receiver, term, index, log_term)
 
 
@@ -327,7 +334,8 @@ class _Node:
         start, term = self._find_write(event, min(before, event.length) + 1)
         if self.last and start > max(before, event.length):
             return {}
-        kept, entries = bisect_left(self.starts, start), event.length + 1 - start
+        kept = bisect_left(self.starts, start)
+        entries = event.length + 1 - start
         del self.starts[kept:], self.terms[kept:]
         if entries and self.terms[-1:] != [term]:
             self.starts.append(start)
@@ -343,7 +351,8 @@ class _Node:
             return new, event.term
         if self.last and self.last.role == "leader":
             return new, self.last.term
-        request, response = self.request, event.message
+        request = self.request
+        response = event.message
         acknowledges = response and response.name == ACK and response.sender == event.node and not response.reject
         if request is None or not (acknowledges or event.function in STORING):
             return new, None

@@ -21,8 +21,9 @@ from tracekit.trace.memory import MINIMUM, installed, too_large
 from tracekit.trace.storage import RangeReader
 
 BLOCK = 1 << 18
-MAX_RATIO, SMALL = 10_000, 1 << 28
-"""Contents may be this many times the size of their file, or this many bytes if that is more."""
+# Contents may be this many times the size of their file, or this many bytes if that is more.
+MAX_RATIO = 10_000
+SMALL = 1 << 28
 SHORT_LINE = 4
 """Where lines average fewer bytes than this, they are nearly empty. They hold no events, but each takes time."""
 MAX_SHORT_RATIO = 50
@@ -119,7 +120,8 @@ def limit_in_memory(size: int, at: str) -> None:
     """Raises TracekitError TK114 if contents that are unpacked in memory would take more than half of it."""
     if size > ALWAYS_FITS and size > (limit := installed() // 2):
         error = too_large(at, f"more than {limit / 1e6:,.0f} MB of contents")
-        error.want, error.help = "at most half of the memory", "save the contents as plain files, and name those"
+        error.want = "at most half of the memory"
+        error.help = "save the contents as plain files, and name those"
         raise error
 
 

@@ -105,7 +105,8 @@ def read(text: str, position: int) -> tuple[Any, int]:
         if match is None:
             raise EdnError("the text ends inside a form" if position >= len(text) else "expected a form here")
         position = match.end()
-        group, token = str(match.lastgroup), match[str(match.lastgroup)]
+        group = str(match.lastgroup)
+        token = match[str(match.lastgroup)]
         if group in ("open", "discard", "tag"):
             if len(stack) > MAX_DEPTH:
                 raise EdnError(f"nested deeper than {MAX_DEPTH}")

@@ -86,7 +86,8 @@ def compile_expression(text: str, wanted: Collection[str], at: str, *, unnamed: 
 
     written = _TOKEN.sub(group, text[:MAX_LENGTH])
     if count_all and not groups:
-        groups, written = ["_0"], f"(?P<_0>{written})"
+        groups = ["_0"]
+        written = f"(?P<_0>{written})"
     expression = Expression(f"(?m){written}", tuple(groups))
     problem = f"at most {MAX_LENGTH} characters" if len(text) > MAX_LENGTH else re2_problem(expression)
     if problem:

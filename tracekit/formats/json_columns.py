@@ -68,7 +68,8 @@ class Source(NamedTuple):
 
     def gather(self, spans: Int64) -> pa.LargeStringArray:
         """Copies the given ranges into an array of strings. O(bytes)."""
-        out, ends = np.empty(int((spans[:, 1] - spans[:, 0]).sum()), np.uint8), np.zeros(len(spans) + 1, np.int64)
+        out = np.empty(int((spans[:, 1] - spans[:, 0]).sum()), np.uint8)
+        ends = np.zeros(len(spans) + 1, np.int64)
         self.kernel.gather(self.data, spans, out, ends[1:])
         return pa.LargeStringArray.from_buffers(len(spans), pa.py_buffer(ends), pa.py_buffer(out))
 
@@ -116,7 +117,8 @@ class Part(NamedTuple):
         if source.json == JSON and len(unusual):  # The kernel writes objects only once their syntax has been checked.
             is_written, written = rewrite_in_bulk(source.data, spans[unusual], source.exact)
             number[unusual[is_written]] = np.arange(len(written))
-            others, unusual = written.to_pylist(), unusual[~is_written]
+            others = written.to_pylist()
+            unusual = unusual[~is_written]
         for row in unusual.tolist():
             text = source.text(*spans[row].tolist())
             try:
@@ -200,7 +202,8 @@ class JsonColumn:
         spelled = cast(from_integers(numbers), pa.large_string())
         others = pa.array([text for part in parts for text in part.others], pa.large_string())
         encoded = dictionary_encode(pa.concat_arrays([*(part.texts for part in parts), spelled, others]))
-        table, codes = numbers_of(encoded.indices), np.empty(len(self.kind), np.int32)
+        table = numbers_of(encoded.indices)
+        codes = np.empty(len(self.kind), np.int32)
         texts, integers, rest = np.split(table, [len(table) - len(others) - len(numbers), len(table) - len(others)])
         unfilled = codes
         for part, own in zip(parts, owned, strict=True):
@@ -214,7 +217,9 @@ class JsonColumn:
                 out[part.kind == NULL] = -1
                 out[part.kind == INTEGER] = integers[places[: len(own)]]
                 out[part.kind == OTHER] = rest[part.number[part.kind == OTHER]]
-            texts, places, rest = texts[len(part.texts) :], places[len(own) :], rest[len(part.others) :]
+            texts = texts[len(part.texts) :]
+            places = places[len(own) :]
+            rest = rest[len(part.others) :]
         return Column(codes, self._valid(), cast(encoded.dictionary, pa.string()))
 
     def names(self) -> Column:

@@ -34,10 +34,13 @@ MAX_LINE = 2000
 """A line's shape and words are taken from this many characters. The rest is only searched for an event."""
 MODEL_START = 200
 """In the rest, a used line is recognized by this many characters."""
-MAX_MODELS, MAX_KEYS, MAX_CLOSE_LOOKS = 300, 4000, 100
-"""The limits on shapes of used lines and on keys to compare with, and on shapes that are compared letter by letter."""
-SHARED_WORDS, SHARED_LETTERS = 0.6, 0.8
-"""A line resembles a used one if it has this share of its words, or of its letters in order."""
+# The limits on shapes of used lines and on keys to compare with, and on shapes that are compared letter by letter.
+MAX_MODELS = 300
+MAX_KEYS = 4000
+MAX_CLOSE_LOOKS = 100
+# A line resembles a used one if it has this share of its words, or of its letters in order.
+SHARED_WORDS = 0.6
+SHARED_LETTERS = 0.8
 
 _QUALIFIED = r"[\w$<>#-]*(?:(?:[./\\]|::)[A-Za-z_$<][\w$<>#-]*)+"
 """Matches a name with dots or slashes, as loggers have."""
@@ -114,7 +117,8 @@ class Judge:
     """
 
     def __init__(self, clues: Clues, models: pa.Array, trace: Trace | None) -> None:
-        self.clues, self.has_calls = clues, trace is not None and "f" in trace
+        self.clues = clues
+        self.has_calls = trace is not None and "f" in trace
         self.signs = [sign for sign in _signs() if not sign.if_recorded or _records(trace, sign.fields[0])]
         column = trace.get("key") if trace is not None else None
         keys = pa.array([], pa.string()) if column is None or column.texts is None else column.texts[:MAX_KEYS]
@@ -133,7 +137,8 @@ class Judge:
 
     def fields(self, line: str, shape: str) -> tuple[str, ...]:
         """Returns what a line could have recorded, which is nothing if it is harmless."""
-        clues, line = self.clues, line[:MAX_LINE]
+        clues = self.clues
+        line = line[:MAX_LINE]
         if clues.harmless and re.search(clues.harmless, line):
             return ()
         if clues.suspect and re.search(clues.suspect, line):
@@ -153,7 +158,8 @@ class Judge:
         hiding = numbers_of(pc.binary_length(texts)) > MAX_LINE
         if not hiding.any():
             return hiding
-        long, clues = texts.filter(hiding), self.clues
+        long = texts.filter(hiding)
+        clues = self.clues
         signs = [clues.suspect] if clues.suspect else []
         if clues.by_likeness:
             starts = sorted({model[:MODEL_START] for model in self.models if len(model) > 5})

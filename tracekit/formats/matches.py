@@ -26,8 +26,9 @@ MARK = b"\1"
 MAX_GROUPS = 9
 KERNEL_FROM = 1 << 20
 """With fewer bytes, RE2 is done before the kernel is loaded."""
-PIECE, OVERLAP = 1 << 23, 1 << 18
-"""A long text is searched in parallel, in pieces of `PIECE` bytes that extend `OVERLAP` bytes into the next piece."""
+# A long text is searched in parallel, in pieces of `PIECE` bytes that extend `OVERLAP` bytes into the next piece.
+PIECE = 1 << 23
+OVERLAP = 1 << 18
 
 
 @immutable
@@ -85,7 +86,8 @@ def _splice(pieces: list[Matches]) -> Matches | None:
     A piece may start or end in the middle of a match. After a match that both pieces contain, both searches proceed
     identically.
     """
-    firsts, lasts = [0], []
+    firsts = [0]
+    lasts = []
     for one, other in pairwise(pieces):
         _, here, there = np.intersect1d(one.spans[:, 0], other.spans[:, 0], assume_unique=True, return_indices=True)
         same = np.flatnonzero((one.spans[here, 1] == other.spans[there, 1]) & (here >= firsts[-1]))
@@ -146,7 +148,8 @@ def _search(expression: Expression, data: bytes, begin: int, end: int) -> Matche
 
 def find_all(pattern: re.Pattern[bytes], data: bytes, begin: int, end: int) -> Int64:
     """Returns the ranges of each match of a built-in pattern and of its groups, shape (n, groups + 1, 2)."""
-    batches, batch = [], []
+    batches = []
+    batch = []
     for match in pattern.finditer(data, begin, end):
         batch.append(match.regs)
         if len(batch) == BATCH:

@@ -88,7 +88,9 @@ class Text:
 
         is_excerpt: the file is of a bounded size already, so pieces are needed only to share the work.
         """
-        self.path, self._contents, self._at_once = path, contents, is_excerpt and processors() == 1
+        self.path = path
+        self._contents = contents
+        self._at_once = is_excerpt and processors() == 1
         self.size = self.lines = 0
         self.ends_with_feed = self._is_marked = False
         self._sizes: list[int] = []
@@ -106,7 +108,8 @@ class Text:
             piece = self._piece(number, self.lines + 1, raw)
             self._sizes.append(len(raw))
             self._first_lines.append(piece.line)
-            self.lines, self.ends_with_feed = self.lines + piece.lines, raw.endswith(b"\n")
+            self.lines = self.lines + piece.lines
+            self.ends_with_feed = raw.endswith(b"\n")
             if number == 0:
                 self.keep(piece)
             yield piece
@@ -119,7 +122,9 @@ class Text:
         else:
             self.size = len(self._contents)
             is_compressed = may_be_too_long = False
-        data, total, least = b"", 0, max(PIECE, self.size + 1 if self._at_once else 0)
+        data = b""
+        total = 0
+        least = max(PIECE, self.size + 1 if self._at_once else 0)
         with self._open() as stream:
             while True:
                 wanted = max(least, len(data))  # A piece that cannot end yet doubles, so the time stays linear.
@@ -127,13 +132,15 @@ class Text:
                 total += len(block)
                 if is_compressed:
                     limit_in_memory(total, str(self.path))
-                self.size, is_last = max(self.size, total), len(block) < wanted
+                self.size = max(self.size, total)
+                is_last = len(block) < wanted
                 data += block
                 del block  # Its memory serves for the piece.
                 if is_last:
                     break
                 if end := cut(data):
-                    piece, data = data[:end], data[end:]
+                    piece = data[:end]
+                    data = data[end:]
                     yield piece
                 if may_be_too_long and len(data) > MAX_FIRST_LINE:  # Look ahead before the line fills the memory.
                     with open_binary(self.path) as ahead:

@@ -152,10 +152,12 @@ def _either(branches: list[_Piece]) -> _Piece:
 
 def _repeat(body: _Piece, least: int, most: int, *, lazy: bool) -> _Piece:
     def optional(code: Code) -> Code:
-        take, skip = 1, len(code) + 1
+        take = 1
+        skip = len(code) + 1
         return [(SPLIT, skip, take, 0) if lazy else (SPLIT, take, skip, 0), *code]
 
-    may_be_empty, size = body.may_be_empty or not least, len(body.code)
+    may_be_empty = body.may_be_empty or not least
+    size = len(body.code)
     if size == 1 and body.code[0][0] == RUN and body.code[0][2:] == (1, 1) and not lazy:
         return _Piece([(RUN, body.code[0][1], least, most)], may_be_empty)
     # Engines disagree about what a loop over an empty match captures.

@@ -69,7 +69,8 @@ def unwrap(times: Int64, process: Codes, period: int) -> Int64:
     """Returns the multiple of `period` to add to each time. The smallest is 0."""
     if np.ptp(times) < period // 2:
         return np.zeros(len(times), np.int64)
-    steps, turns = np.diff(times), turns_between(times[:-1], times[1:], period)
+    steps = np.diff(times)
+    turns = turns_between(times[:-1], times[1:], period)
     turns[(steps > period * 3 // 4) & (np.cumsum(turns > 0) > 0)] = -1  # a line from before the last turn
     shifts = np.append(0, np.cumsum(turns)) * period
     jumps = np.abs(steps + turns * period) > period // 1000
@@ -132,7 +133,8 @@ def repeated_hour(times: Int64, *, has_year: bool) -> int | None:
 
 def _may_end_summer_time(times: Int64, row: int, *, has_year: bool) -> bool:
     """Whether a row and the next are in an hour that clocks may repeat."""
-    before, after = int(times[row]), int(times[row + 1])
+    before = int(times[row])
+    after = int(times[row + 1])
     date = date_of(after)
     is_the_night = date.month in AUTUMNS and (date.weekday() == 6 or not has_year)
     return is_the_night and 1 <= after % DAY // HOUR <= 3 and before // HOUR == after // HOUR
@@ -158,9 +160,11 @@ def in_winter_time(times: Int64, process: Codes, hour: int) -> Bool:
 
 
 def _in_winter_time(times: Int64, hour: int) -> Bool:
-    later, inside = times >= hour + HOUR, (times >= hour) & (times < hour + HOUR)
+    later = times >= hour + HOUR
+    inside = (times >= hour) & (times < hour + HOUR)
     steps = np.diff(times, prepend=times[0]) * (inside & np.roll(inside, 1))
-    back, forth = steps < -HOUR // 2, steps > HOUR - HOUR // 24
+    back = steps < -HOUR // 2
+    forth = steps > HOUR - HOUR // 24
     if not back.any():  # a log that starts early in the hour, or outlasts it, started after the change
         return later | bool(inside[0] and (later[-1] or times[0] < hour + HOUR // 2))
     last_jump = np.maximum.accumulate(np.where(back | forth, np.arange(len(times)), 0))
@@ -243,7 +247,8 @@ def restarts(first: Int64, last: Int64, process: Codes, *, has_end: bool) -> lis
     is_sorted_by_client = np.count_nonzero(np.diff(process)) < clients
     candidates = []
     for earlier, later in pairwise(stretches):
-        earlier_end, later_end = int(last[earlier].max()), int(last[later].max())
+        earlier_end = int(last[earlier].max())
+        later_end = int(last[later].max())
         is_over = has_end or later.stop < len(first)
         if is_sorted_by_client:  # Many tables are, so only a far shorter second stretch points to a restart.
             factor = 10 if clients == 2 else 2
@@ -261,7 +266,8 @@ def _starts_over(times: Int64, is_known: Bool, begin: int, row: int) -> bool:
 
     is_known: for each row from there on, whether its process has appeared before.
     """
-    start, reached = int(times[begin]), int(times[row - 1])
+    start = int(times[begin])
+    reached = int(times[row - 1])
     if reached <= start or times[row] - start > (reached - start) // 3:
         return False
     return not is_known.any() or bool(times[row + is_known.argmax()] < reached)

@@ -65,10 +65,10 @@ EXPRESSIONS = (
 DELIMITER = r"^=== (?<trace>.*) ===$"
 GROUPS = ("host", "clock", "event")
 SAMPLE = 1 << 16
-SEARCH_LIMIT_S, MIN_BYTES_PER_S = 5.0, 1_000_000
-"""A search may take `SEARCH_LIMIT_S` seconds, plus one for every `MIN_BYTES_PER_S` bytes. It is usually 30 times as
-fast. RE2 finds one match in linear time, but an expression can make it scan to the end of the log for every match.
-"""
+# A search may take `SEARCH_LIMIT_S` seconds, plus one for every `MIN_BYTES_PER_S` bytes. It is usually 30 times as
+# fast. RE2 finds one match in linear time, but an expression can make it scan to the end of the log for every match.
+SEARCH_LIMIT_S = 5.0
+MIN_BYTES_PER_S = 1_000_000
 CLUES = Clues(suspect=r'\{\s*\\?"[^"]*\\?"\s*:|"\s*:\s*\d+\s*[,}]', by_likeness=False)
 """An event's text can be anything, so only the remains of a clock show that one was lost."""
 _CLOCK = re.compile(rb'(?<!\S)(\S+) \{[^{}]*"\1\\?"\s*:\s*\d')
@@ -211,14 +211,16 @@ def _executions(data: bytes, delimiter: Expression | None, start: int, at: str) 
     matches = find_marked(delimiter, data, start, len(data), at)
     labels = matches.groups.get("trace", np.zeros((len(matches.spans), 2), np.int64)).tolist()
     names = ["", *(str(matches.text[begin:end], "utf-8", "replace") for begin, end in labels)]
-    starts, ends = [start, *matches.spans[:, 1].tolist()], [*matches.spans[:, 0].tolist(), len(data)]
+    starts = [start, *matches.spans[:, 1].tolist()]
+    ends = [*matches.spans[:, 0].tolist(), len(data)]
     return list(zip(starts, ends, names, strict=True))
 
 
 def _trace(
     path: Path, name: str, matches: Matches, feeds: Int64, rejects: Rejects, run: Run, inferred: tuple[str, ...]
 ) -> Trace:
-    data, where = matches.text, matches.groups["clock"]
+    data = matches.text
+    where = matches.groups["clock"]
     lines = np.searchsorted(feeds, matches.spans[:, 0]) + 1
     groups = {key: texts_at(data, spans) for key, spans in matches.groups.items() if key != "clock"}
     clocks = read_clocks(data, where)

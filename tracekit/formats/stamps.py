@@ -52,7 +52,8 @@ class Stamps:
 
 def find_stamps(lines: pa.Array) -> Stamps:
     """Reads the time of each line. O(characters)."""
-    texts, has_year = _since_1970(lines), True
+    texts = _since_1970(lines)
+    has_year = True
     for layout in LAYOUTS:
         missing = texts.is_null()
         if not texts.null_count:
@@ -60,7 +61,8 @@ def find_stamps(lines: pa.Array) -> Stamps:
         parts = extract_groups(lines.filter(missing), layout)
         if parts.null_count < len(parts):
             found, with_year = _as_iso(parts)
-            texts, has_year = pc.replace_with_mask(texts, missing, found), has_year and with_year
+            texts = pc.replace_with_mask(texts, missing, found)
+            has_year = has_year and with_year
     if not has_year:
         texts = pc.utf8_replace_slice(texts, 0, len(LEAP_YEAR), LEAP_YEAR)
     times = iso_column(texts.fill_null(""))

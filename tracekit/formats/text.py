@@ -67,7 +67,8 @@ def read_bytes(path: Path, encoding: str = "") -> bytes:
 
 def limit_lines(stream: IO[bytes], path: Path) -> None:
     """Raises TracekitError TK117 if a line is longer than `MAX_LINE`. O(bytes), in constant memory."""
-    line, length = 1, 0
+    line = 1
+    length = 0
     while block := read_block(stream, 1 << 20, path):
         end = block.find(b"\n")
         length += len(block) if end < 0 else end
@@ -77,7 +78,8 @@ def limit_lines(stream: IO[bytes], path: Path) -> None:
                 help="write one event on each line, and record a hash in place of a huge value",
             )  # fmt: skip
         if end >= 0:
-            line, length = line + block.count(b"\n"), len(block) - block.rfind(b"\n") - 1
+            line = line + block.count(b"\n")
+            length = len(block) - block.rfind(b"\n") - 1
 
 
 def read_binary(path: Path) -> bytes:
@@ -183,14 +185,16 @@ codecs.register_error(LATIN_1, _as_latin_1)
 
 def offsets_of(byte: bytes, data: bytes | memoryview) -> Int64:
     """Returns the offsets of a byte, ascending. O(bytes), in pieces that fit the processor's cache."""
-    text, piece = np.frombuffer(data, np.uint8), 1 << 18
+    text = np.frombuffer(data, np.uint8)
+    piece = 1 << 18
     starts = range(0, len(text) + 1, piece)
     return np.concatenate([at + np.flatnonzero(text[at : at + piece] == byte[0]) for at in starts])
 
 
 def count_of(byte: bytes, data: bytes | memoryview) -> int:
     """Counts a byte, several times faster than `bytes.count`. O(bytes), in pieces that fit the processor's cache."""
-    text, piece = np.frombuffer(data, np.uint8), 1 << 18
+    text = np.frombuffer(data, np.uint8)
+    piece = 1 << 18
     return sum(int(np.count_nonzero(text[at : at + piece] == byte[0])) for at in range(0, len(text), piece))
 
 
@@ -228,7 +232,8 @@ def split_lines(data: bytes, *, keep_ends: bool = False) -> tuple[Int64, pa.Arra
     """
     data = with_line_feeds(data)
     feeds = offsets_of(b"\n", data)
-    starts, ends = np.append(0, feeds + 1), np.append(feeds, len(data))
+    starts = np.append(0, feeds + 1)
+    ends = np.append(feeds, len(data))
     filled = np.flatnonzero(ends > starts)
     if keep_ends:
         lines = slices(data, starts)

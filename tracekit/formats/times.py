@@ -179,7 +179,8 @@ def iso_time(text: bytes) -> int | None:
 
 def iso_column(texts: pa.StringArray) -> pa.Array:
     """Does what `iso_time` does for an array without nulls. O(characters)."""
-    times, valid = np.zeros(len(texts), np.int64), np.zeros(len(texts), np.bool_)
+    times = np.zeros(len(texts), np.int64)
+    valid = np.zeros(len(texts), np.bool_)
     for start in range(0, len(texts), BATCH):
         batch = slice(start, start + BATCH)
         for layout, rows, digits in _by_layout(texts[batch]):
@@ -195,7 +196,8 @@ def _by_layout(texts: pa.StringArray) -> Iterator[tuple[re.Match[bytes], Int64 |
     characters = np.frombuffer(texts.buffers()[2] or b"", np.uint8)[offsets[0] : offsets[-1]]
     digits = characters - np.uint8(ord("0"))
     digits *= (digits < 10).view(np.uint8)
-    masked, offsets = characters - digits, offsets - offsets[0]
+    masked = characters - digits
+    offsets = offsets - offsets[0]
     length = offsets[1]
     if length and (np.diff(offsets) == length).all() and np.array_equal(masked[length:], masked[:-length]):
         if match := _ISO.fullmatch(masked[:length].tobytes()):  # the usual case needs no grouping
@@ -221,7 +223,9 @@ def _number(digits: Bytes, start: int, end: int) -> NDArray[np.int32]:
 def _since_epoch(layout: re.Match[bytes], fields: Mapping[str, Any]) -> tuple[Any, Any]:
     """Returns ns since 1970, and whether the time exists and fits 64 bits. The fields are integers or arrays."""
     days, valid = _week_date(fields) if "week" in fields else _calendar_date(fields)
-    hour, minute, second = fields.get("hour", 0), fields.get("minute", 0), fields.get("second", 0)
+    hour = fields.get("hour", 0)
+    minute = fields.get("minute", 0)
+    second = fields.get("second", 0)
     zone = 3600 * fields.get("zone_hour", 0) + 60 * fields.get("zone_minute", 0) + fields.get("zone_second", 0)
     is_west = "zone_hour" in fields and layout.string[layout.start("zone_hour") - 1] == ord("-")
     days = days if isinstance(days, int) else days.astype(np.int64)
@@ -232,14 +236,18 @@ def _since_epoch(layout: re.Match[bytes], fields: Mapping[str, Any]) -> tuple[An
 
 def _calendar_date(fields: Mapping[str, Any]) -> tuple[Any, Any]:
     """Returns the days from 1970 to a date such as 2026-03-01, and whether the date exists."""
-    year, month, day = fields["year"], fields["month"], fields["day"]
+    year = fields["year"]
+    month = fields["month"]
+    day = fields["day"]
     days = _first_of_month(year, month) + day - 1
     return days, (month >= 1) & (month <= 12) & (day >= 1) & (days < _first_of_month(year, month + 1))
 
 
 def _week_date(fields: Mapping[str, Any]) -> tuple[Any, Any]:
     """Does the same for a date such as 2026-W09-7. A week belongs to the year that contains its Thursday."""
-    year, week, weekday = fields["year"], fields["week"], fields.get("weekday", 1)
+    year = fields["year"]
+    week = fields["week"]
+    weekday = fields.get("weekday", 1)
     new_year = _first_of_month(year, 1)
     thursday = new_year + -new_year % 7 + 7 * (week - 1)  # day 0 was a Thursday
     return thursday + weekday - 4, (week >= 1) & (thursday < _first_of_month(year, 13)) & (weekday > 0) & (weekday < 8)
@@ -248,7 +256,8 @@ def _week_date(fields: Mapping[str, Any]) -> tuple[Any, Any]:
 def _first_of_month(year: Any, month: Any) -> Any:
     """Returns the days from 1970 to the first of a month. Years are counted from March, so leap days come last."""
     before_march = (14 - month) // 12
-    year, month = year - before_march, month + 12 * before_march - 3
+    year = year - before_march
+    month = month + 12 * before_march - 3
     return 365 * year + year // 4 - year // 100 + year // 400 + (153 * month + 2) // 5 - 719_468
 
 
@@ -277,7 +286,8 @@ def _scale_floats(numbers: NDArray[np.float64], factor: int) -> pa.Array | None:
     if np.abs(numbers).max() * factor >= 2**62:
         return None
     parts = max(factor // 1000, 1)
-    coarse, whole = np.rint(numbers * parts), np.floor(numbers)
+    coarse = np.rint(numbers * parts)
+    whole = np.floor(numbers)
     fine = whole.astype(np.int64) * factor + np.rint((numbers - whole) * factor).astype(np.int64)
     return pa.array(np.where(coarse / parts == numbers, coarse.astype(np.int64) * (factor // parts), fine))
 

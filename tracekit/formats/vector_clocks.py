@@ -72,11 +72,15 @@ def read_usual_clocks(data: bytes | memoryview, spans: Int64, kernel: Kernels | 
     length = int((spans[:, 1] - spans[:, 0]).sum())
     kernel = kernel or kernels("json_clocks", length // BYTES_PER_STEP)
     most = length // 4 + 1  # An entry takes more than four bytes.
-    room, hosts = 1 << 12, -1
+    room = 1 << 12
+    hosts = -1
     while hosts < 0:
-        table, names = np.zeros(4 * room, np.int64), np.zeros((room, 2), np.int64)
-        name, value = np.empty(most, np.int32), np.empty(most, np.int64)
-        ends, bad = np.zeros(len(spans), np.int64), np.zeros(len(spans), np.bool_)
+        table = np.zeros(4 * room, np.int64)
+        names = np.zeros((room, 2), np.int64)
+        name = np.empty(most, np.int32)
+        value = np.empty(most, np.int64)
+        ends = np.zeros(len(spans), np.int64)
+        bad = np.zeros(len(spans), np.bool_)
         hosts = kernel.json_clocks(data, spans, table, names, name, value, ends, bad)
         room *= 8
     total = int(ends[-1]) if len(ends) else 0
@@ -92,7 +96,9 @@ def _decode(data: bytes | memoryview, start: int, end: int) -> str:
 def _parse_unusual(clocks: Clocks, data: bytes | memoryview, spans: Int64) -> Clocks:
     """Reads the clocks that the kernel gave up on with a complete JSON parser."""
     codes = {name: code for code, name in enumerate(clocks.names)}
-    rows, names, values = [clocks.row], [clocks.name], [clocks.value]
+    rows = [clocks.row]
+    names = [clocks.name]
+    values = [clocks.value]
     for row in np.flatnonzero(clocks.bad).tolist():
         entries = _parse(_decode(data, *spans[row].tolist()))
         if entries is not None:
@@ -201,11 +207,13 @@ def _sequence_numbers(process: NDArray[np.int32], own: Int64) -> Int64:
 
 def _to_lists(clocks: Clocks, component: NDArray[np.int32]) -> ListColumn:
     """Returns the clocks as lists in the order of the processes, without trailing zeros."""
-    lengths, value = clocks.lengths, clocks.value
+    lengths = clocks.lengths
+    value = clocks.value
     if not value.all():
         nonzero = np.flatnonzero(value)
         lengths = np.bincount(clocks.row[nonzero], minlength=len(lengths))
-        component, value = component[nonzero], value[nonzero]
+        component = component[nonzero]
+        value = value[nonzero]
     entries = Entries(lengths, component, narrow_to_32_bits(value), ~clocks.bad)
     offsets = entries.offsets()
     if offsets[-1] > MAX_ENTRIES:

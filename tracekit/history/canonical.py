@@ -92,11 +92,9 @@ def rewrite_in_bulk(data: bytes | bytearray, spans: Int64, exact: bool = False) 
     work = int((spans[:, 1] - spans[:, 0]).sum()) // BYTES_PER_STEP
     if work < COMPILE_FROM:
         return is_written, pa.nulls(0, pa.large_string())
-    counts, types, cells = (
-        np.empty(len(spans), np.int64),
-        np.empty(len(spans), np.int8),
-        np.empty((len(spans), 3), np.int64),
-    )
+    counts = np.empty(len(spans), np.int64)
+    types = np.empty(len(spans), np.int8)
+    cells = np.empty((len(spans), 3), np.int64)
     kernels("json_values", work).elements(data, spans, np.empty(edn.MAX_DEPTH, np.int64), 0, counts, types, cells)
     nested = np.flatnonzero((types == json_values.LIST) | (types == json_values.OBJECT))
     kind, _, texts = write_canonical(kernels("edn", work), data, edn.VALID_JSON, cells[nested, :2].copy(), False, exact)
@@ -110,8 +108,11 @@ def write_canonical(
     """Calls ``canonical`` of kernels/edn.py. Returns each value's kind and number, and the JSON of each TEXT."""
     sizes = spans[:, 1] - spans[:, 0]
     longest = int(sizes.max(initial=0))
-    out, marks = np.empty(3 * (int(sizes.sum()) + longest) + 8, np.uint8), np.empty((longest, 2), np.int64)
-    kind, number, ends = np.empty(len(spans), np.int8), sizes, np.empty(len(spans) + 1, np.int64)
+    out = np.empty(3 * (int(sizes.sum()) + longest) + 8, np.uint8)
+    marks = np.empty((longest, 2), np.int64)
+    kind = np.empty(len(spans), np.int8)
+    number = sizes
+    ends = np.empty(len(spans) + 1, np.int64)
     ends[0] = 0
     stack = np.empty(edn.MAX_DEPTH, np.int64)
     count = kernel.canonical(

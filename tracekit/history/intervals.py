@@ -116,7 +116,8 @@ def _values(f: pa.Array, value: pa.Array, answer: pa.Array) -> tuple[pa.Array, p
     """Splits values into arguments and results. If a call's name does not say which one its value is, it is both."""
     f = pc.utf8_lower(f)
     apart = _among(f, f.filter(answer.is_valid()).unique().to_pylist())
-    reads, nothing = _among(f, READS), pa.scalar(None, pa.string())
+    reads = _among(f, READS)
+    nothing = pa.scalar(None, pa.string())
     only_argument = (apart & ~reads) | _among(f, [*WRITES, "add", "remove", "contains", "setnx"])
     argument = pc.if_else(reads & ~apart, nothing, value)
     return argument, pc.if_else(only_argument, answer, pc.coalesce(answer, value))
@@ -140,7 +141,8 @@ def _times(starts: Values, ends: Values) -> tuple[Int64, Int64, Bool]:
             ),
             want="integers (nanoseconds), floats (seconds) or datetimes, in all operations",
         ) from None  # fmt: skip
-    begun, over = times[: len(first)], times[: len(first)].copy()
+    begun = times[: len(first)]
+    over = times[: len(first)].copy()
     over[ended] = times[len(first) :]
     _require(begun <= over, "the operation ends before it starts")
     return begun, over, ended

@@ -193,9 +193,11 @@ def _pair_in_turn(trace: Trace, program: ProgramOrder) -> _Pairs | None:
     """What `_pair` returns, without sorting, if each client completes a call before its next one. Otherwise None."""
     if not program.in_file_order:
         return None
-    is_client, is_invoke = client_rows(trace), trace.kind == Kind.INVOKE
+    is_client = client_rows(trace)
+    is_invoke = trace.kind == Kind.INVOKE
     count = np.count_nonzero(is_client & is_invoke)
-    invoke, completion = np.empty(count, np.int64), np.full(count, -1, np.int64)
+    invoke = np.empty(count, np.int64)
+    completion = np.full(count, -1, np.int64)
     loops = kernels("order", work=len(trace))
     if not loops.pair_in_turn(trace.process, is_client, is_invoke, len(trace.processes), invoke, completion):
         return None
@@ -226,7 +228,8 @@ def _pair(trace: Trace, program: ProgramOrder) -> _Pairs:
         after_gap = np.diff(trace.seq[ordered] - program.index[ordered], prepend=0) > 0
         lost = _follow_lost_completions(trace, ordered, start_of_group, again & ~with_op, answers, after_gap)
         _note(problems, "invocation without completion", ordered[np.flatnonzero(lost) - 1])
-        again, unfit = again & ~lost, unfit & (with_op | ~after_gap)
+        again = again & ~lost
+        unfit = unfit & (with_op | ~after_gap)
         overlaps = _answers_earlier_call(trace, ordered, start_of_group, again, after_gap) | unfit
         group = np.cumsum(start_of_group) - 1
         moved_on = again & ~with_op & ~isin(group, group[overlaps])
@@ -245,7 +248,8 @@ def _pair(trace: Trace, program: ProgramOrder) -> _Pairs:
     begins = is_invoke | (~answers & ~duplicate)
     places = np.flatnonzero(begins)
     places = places[order_by(ordered[places])]
-    invoked, answered = is_invoke[places], np.append(answers[1:], False)[places]
+    invoked = is_invoke[places]
+    answered = np.append(answers[1:], False)[places]
     invoke = np.where(invoked, ordered[places], -1)
     completion = np.where(invoked & ~answered, -1, ordered[places + answered])
     doubtful = _find_doubtful(start_of_group, with_op, again, duplicate | first_answers)
@@ -266,13 +270,17 @@ def client_rows(trace: Trace) -> Bool:
 
 def _group_by_op(trace: Trace, rows: Int64) -> tuple[Int64, Bool, Bool]:
     """Sorts each process's rows by op. Also returns which rows start a group, and which have an op."""
-    process, op = trace.process[rows], trace.get("op")
+    process = trace.process[rows]
+    op = trace.get("op")
     with_op = np.zeros(len(rows), np.bool_) if op is None else op.has(rows)
     number = np.full(len(rows), -1, np.int64) if op is None else np.where(with_op, op.values[rows], -1)
     same = process[1:] == process[:-1]
     if bool((same & ((number[1:] < number[:-1]) | (with_op[1:] & ~with_op[:-1]))).any()):
         order = order_by(process, with_op, number)
-        rows, process, number, with_op = rows[order], process[order], number[order], with_op[order]
+        rows = rows[order]
+        process = process[order]
+        number = number[order]
+        with_op = with_op[order]
     first = np.ones(len(rows), np.bool_)
     first[1:] = (process[1:] != process[:-1]) | (number[1:] != number[:-1]) | (with_op[1:] != with_op[:-1])
     return rows, first, with_op
@@ -284,7 +292,8 @@ def _same_call(trace: Trace, ordered: Int64, distance: int = 1, fields: tuple[st
     for name in fields:
         column = trace.get(name)
         if column is not None and len(ordered) > distance:
-            values, present = column.values[ordered], column.has(ordered)
+            values = column.values[ordered]
+            present = column.has(ordered)
             same[distance:] &= (values[distance:] == values[:-distance]) | ~present[distance:] | ~present[:-distance]
     return same
 
@@ -297,7 +306,8 @@ def _follow_lost_completions(
     That takes a process that never completes two calls in a row, and a gap in `seq` before the invocation or a
     completion after it that fits only this invocation.
     """
-    group, completes = np.cumsum(first) - 1, trace.kind[ordered] != Kind.INVOKE
+    group = np.cumsum(first) - 1
+    completes = trace.kind[ordered] != Kind.INVOKE
     concurrent = group[1:][completes[1:] & completes[:-1] & ~first[1:] & ~after_gap[1:]]
     other_value = ~_same_call(trace, ordered, 2, ("value",)) & _same_call(trace, ordered, 1, ("value",))
     fits_only_last = answers & (~_same_call(trace, ordered, 2) | other_value)
@@ -393,7 +403,8 @@ def overlapping(trace: Trace, operations: Operations) -> Bool:
     Such a session has no order. That does not matter for linearizability. A call without a completion overlaps nothing:
     its client went on without a response, as it does after `info`.
     """
-    process, completion = operations.process, operations.completion
+    process = operations.process
+    completion = operations.completion
     n = len(process)
     begun = trace.seq[operations.row]  # A completion stands in for a missing invocation.
     answered = np.where(completion >= 0, trace.seq[completion], begun)
@@ -401,7 +412,9 @@ def overlapping(trace: Trace, operations: Operations) -> Bool:
     if advances(process, begun, np.maximum(begun, answered)):
         return overlaps
     order = order_by(process, begun)
-    p, b, a = process[order], begun[order], answered[order]
+    p = process[order]
+    b = begun[order]
+    a = answered[order]
     # Any overlap also shows between neighbors, so the loop visits only the processes where it does.
     neighbour = np.zeros(n, np.bool_)
     neighbour[1:] = (p[1:] == p[:-1]) & (a[:-1] > b[1:])
@@ -420,20 +433,26 @@ def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
     """
     n = len(operations)
     early = np.zeros(n, np.bool_)
-    process, start, end, seq = operations.process, operations.start, operations.end, trace.seq[operations.row]
+    process = operations.process
+    start = operations.start
+    end = operations.end
+    seq = trace.seq[operations.row]
     begun = np.where((start == BEGINNING) & (end != NEVER), end, start)
     finished = np.where((end == NEVER) | (end < begun), begun, end)
     if slack >= -1 and advances(process, seq, seq) and advances(process, begun, finished):
         return early
     order = order_by(process, seq)
-    process, begun, finished = process[order], begun[order], finished[order]
+    process = process[order]
+    begun = begun[order]
+    finished = finished[order]
     # Any contradiction also shows between neighbors, so the loop visits only the clients where it does.
     clients = unique(process[1:][(process[1:] == process[:-1]) & (begun[1:] < finished[:-1] - min(slack, 0))])
     if len(clients):
         clients = difference(clients, operations.process[overlapping(trace, operations)])
     for code in clients:
         low, high = np.searchsorted(process, [code, code + 1])
-        latest, own = np.maximum.accumulate(finished[low:high])[:-1], begun[low + 1 : high]
+        latest = np.maximum.accumulate(finished[low:high])[:-1]
+        own = begun[low + 1 : high]
         early[order[low + 1 : high]] = (own < latest - slack) & (own != BEGINNING)
     return early
 
@@ -459,7 +478,8 @@ def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensB
 def _client_clocks(trace: Trace, clients: Int64, skew_ns: int, order: Callable[[], HappensBefore]) -> TimeSource:
     """Puts into words what `compare_clocks` decides about the clients."""
     clocks = compare_clocks(trace, clients, skew_ns, order)
-    assumed, refuted = clocks.basis is Basis.ASSUMED, clocks.basis is Basis.REFUTED
+    assumed = clocks.basis is Basis.ASSUMED
+    refuted = clocks.basis is Basis.REFUTED
     domains = len(unique(Skew.declared(trace).domain[clients]))
     roundings = [facts_of(phrase).get("error_ns", 0) for phrase in trace.inferred]
     if refuted:

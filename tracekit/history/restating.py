@@ -60,7 +60,8 @@ def restate_workload(trace: Trace, model: str) -> Trace:
         "monotonic": (_fits_monotonic, partial(_monotonic, initial=as_int(initial))),
         "sequential": (_fits_sequential, _sequential),
     }
-    (fits, restate), calls = forms[workload.name], _calls(trace)
+    fits, restate = forms[workload.name]
+    calls = _calls(trace)
     for call in calls:
         unread = call.f == "read" and call.outcome != Outcome.OK
         if not (workload.canonical(call.f) and (unread or fits(call))):
@@ -69,10 +70,8 @@ def restate_workload(trace: Trace, model: str) -> Trace:
 
 
 def _foreign_call_error(trace: Trace, row: int, workload: Workload) -> TracekitError:
-    call, hint = (
-        trace.fields(row),
-        "; for sequential consistency, --expect sequential" * (workload.name == "sequential"),
-    )
+    call = trace.fields(row)
+    hint = "; for sequential consistency, --expect sequential" * (workload.name == "sequential")
     return TracekitError(
         "TK248",
         f"this call does not belong to the workload {workload.name}",
@@ -85,10 +84,12 @@ def _foreign_call_error(trace: Trace, row: int, workload: Workload) -> TracekitE
 
 def _calls(trace: Trace) -> list[Call]:
     """The calls, sorted by start time."""
-    operations, calls = operations_of(trace), []
+    operations = operations_of(trace)
+    calls = []
     for at in order_by(operations.start).tolist():
         rows = [int(row) for row in (operations.invoke[at], operations.completion[at]) if row >= 0]
-        outcome, f = Outcome(operations.outcome[at]), operations.f.at(at) if operations.f else ""
+        outcome = Outcome(operations.outcome[at])
+        f = operations.f.at(at) if operations.f else ""
         argument, answer = (_parsed(trace.get("value"), row) for row in (rows[0], rows[-1]))
         calls.append(Call(rows, str(f), outcome, argument, answer if outcome == Outcome.OK else None))
     return calls
@@ -163,7 +164,8 @@ def _monotonic(trace: Trace, calls: list[Call], initial: int | None) -> Trace:
     taken = {call.rows[0]: next(unexplained.get(str(call.argument), iter(())), None) for call in open_}
 
     def steps(call: Call) -> MicroOpList:
-        key, reads = str(call.argument), [["r", *seen] for seen in (call.answer or {}).items()]
+        key = str(call.argument)
+        reads = [["r", *seen] for seen in (call.answer or {}).items()]
         if call.f == "read":
             return reads
         if key in blind:
@@ -180,7 +182,8 @@ def _monotonic(trace: Trace, calls: list[Call], initial: int | None) -> Trace:
 
 def _unexplained(calls: list[Call], initial: int) -> dict[str, Iterator[int]]:
     """For each key, in ascending order, the values that it must have had but that no increment returned."""
-    highest, answered = dict[str, int](), defaultdict[str, set[int]](set)
+    highest: dict[str, int] = {}
+    answered = defaultdict[str, set[int]](set)
     for call in calls:
         for key, value in (call.answer or {}).items():
             highest[key] = max(value, highest.get(key, value))
@@ -195,9 +198,11 @@ def _separate_processes(trace: Trace, calls: list[Call]) -> Trace:
     ) * bool(calls)
     # A client left without events would count as unrecorded.
     calls = [call for call in calls if trace.seq[call.rows[0]]]
-    process, seq = trace.process.copy(), trace.seq.copy()
+    process = trace.process.copy()
+    seq = trace.seq.copy()
     for code, call in enumerate(calls, len(trace.processes)):
-        process[call.rows], seq[call.rows] = code, np.arange(len(call.rows))
+        process[call.rows] = code
+        seq[call.rows] = np.arange(len(call.rows))
     names = tuple(trace.event(call.rows[0]).replace(":", ".inc") for call in calls)
     return replace(
         trace, processes=trace.processes + names, process=process, seq=seq, inferred=trace.inferred + assumption
@@ -216,13 +221,16 @@ def _sequential(trace: Trace, calls: list[Call]) -> Trace:
 
     A write that is not ok stopped partway. It inserted the last subkey that anybody saw, and all earlier ones.
     """
-    reads, seen = dict[int, MicroOpList](), Counter[str]()
+    reads: dict[int, MicroOpList] = {}
+    seen = Counter[str]()
     for call in calls:
         if call.f == "read" and call.answer:
-            key, listed = str(call.answer[0]), list(enumerate(reversed(call.answer[1])))
+            key = str(call.answer[0])
+            listed = list(enumerate(reversed(call.answer[1])))
             reads[call.rows[-1]] = [["r", f"{key}_{n}", None if subkey is None else True] for n, subkey in listed[::-1]]
             seen[key] = max([seen[key], *(n + 1 for n, subkey in listed if subkey is not None)])
-    subkeys, steps = max([1, *map(len, reads.values())]), dict[int, MicroOpList]()
+    subkeys = max([1, *map(len, reads.values())])
+    steps: dict[int, MicroOpList] = {}
     for call in calls:
         inserted = range(subkeys if call.outcome == Outcome.OK else seen[str(call.argument)])
         steps[call.rows[-1]] = [["w", f"{call.argument}_{n}", True] for n in inserted if call.f == "write"]
@@ -233,7 +241,8 @@ def _sequential(trace: Trace, calls: list[Call]) -> Trace:
 
 def _split_rows(trace: Trace, txns: Mapping[int, list[MicroOpList]]) -> Trace:
     """Replaces some rows by any number of committed transactions, and keeps the gaps in `seq`."""
-    order, gaps = order_by(trace.process, trace.seq), trace.seq.copy()
+    order = order_by(trace.process, trace.seq)
+    gaps = trace.seq.copy()
     gaps[order] -= file_order(trace.process[order], len(trace.processes))
     rows = [(row, steps) for row in order.tolist() for steps in txns.get(row, [None])]
     longer = replace(trace, seq=gaps).select(np.array([row for row, _ in rows], np.int64))

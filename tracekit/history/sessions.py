@@ -105,7 +105,8 @@ def sessions_of(
     began_late: whether the initial values are unknown, so that a read of an unwritten value constrains nothing.
     unread: operations whose reads are ignored.
     """
-    a, (key_of, names) = actions, operations.keys
+    a = actions
+    key_of, names = operations.keys
     answered = operations.outcome[a.operation] == Outcome.OK
     assigns = (a.effect >= 0) & (a.effect != a.equals)  # A compare-and-set from 2 to 2 changes nothing.
     guarded = assigns & (a.equals != ANY)
@@ -113,12 +114,15 @@ def sessions_of(
     seen = known & answered & (a.equals != ANY)
     if unread is not None:
         seen &= ~isin(a.operation, unread)
-    reads, writes = np.flatnonzero(seen), np.flatnonzero(known & assigns)
+    reads = np.flatnonzero(seen)
+    writes = np.flatnonzero(known & assigns)
     part = np.sort(np.concatenate([2 * reads, 2 * writes + 1]), kind="stable")
     part, starts, process = _in_program_order(trace, operations, a.operation[part >> 1], part)
-    entry, write = part >> 1, (part & 1).astype(np.bool_)
+    entry = part >> 1
+    write = (part & 1).astype(np.bool_)
     order = a.operation[entry]
-    key, value = key_of[order], np.where(write, a.effect[entry], a.equals[entry])
+    key = key_of[order]
+    value = np.where(write, a.effect[entry], a.equals[entry])
     blank = ~write & (a.or_equals[entry] != ANY)
     if initial is not None and initial.any():
         first = initial[key]
@@ -144,7 +148,8 @@ def sessions_of(
     np.cumsum(entries, out=kept_before[1:])
     starts = kept_before[starts]
     nonempty = np.diff(starts) > 0
-    process, starts = process[nonempty], np.concatenate([starts[:1], starts[1:][nonempty]])
+    process = process[nonempty]
+    starts = np.concatenate([starts[:1], starts[1:][nonempty]])
     lengths = np.diff(starts)
     n = int(starts[-1])
     return Sessions(
@@ -169,11 +174,13 @@ def sessions_of(
 
 def _in_program_order(trace: Trace, operations: Operations, of: Int64, part: Int64) -> tuple[Int64, Int64, Int32]:
     """Sorts parts of operations by process and program order. Also returns where each process begins, and its code."""
-    process, row = operations.process[of], operations.row[of]
+    process = operations.process[of]
+    row = operations.row[of]
     # NumPy uses radix sort for 16-bit keys, which is several times faster.
     narrow = process.astype(np.uint16) if len(trace.processes) < 2**16 else process
     order = np.argsort(narrow, kind="stable")
-    seq, ordered = trace.seq[row[order]], process[order]
+    seq = trace.seq[row[order]]
+    ordered = process[order]
     if bool(((ordered[1:] == ordered[:-1]) & (seq[1:] < seq[:-1])).any()):
         order = order_by(process, trace.seq[row])
         ordered = process[order]
@@ -187,7 +194,8 @@ def _sources(key: Int64, value: Int64, write: Bool, unclear_keys: Bool, blank: B
     blank: the reads of "" that an absent key would also satisfy.
     """
     source = np.full(len(key), NONE, np.int64)
-    reads, writes = np.flatnonzero(~write), np.flatnonzero(write)
+    reads = np.flatnonzero(~write)
+    writes = np.flatnonzero(write)
     first, several = _writers(key, value, reads, writes)
     source[reads] = np.where(several, AMBIGUOUS, np.where(first >= 0, first, UNWRITTEN))
     # If somebody wrote the initial value again, a read of it is ambiguous.
@@ -211,7 +219,8 @@ def _writers(key: Int64, value: Int64, reads: Int64, writes: Int64) -> tuple[Int
             return writer_of, np.zeros(len(reads), np.bool_)
     code = key[writes] * values + value[writes]
     order = order_by(code)
-    code, wanted = code[order], key[reads] * values + value[reads]
+    code = code[order]
+    wanted = key[reads] * values + value[reads]
     low = np.searchsorted(code, wanted)
     at = np.minimum(low, len(code) - 1)
     writer_of = np.where(code[at] == wanted, writes[order[at]], -1)

@@ -102,7 +102,8 @@ def _in_winter_time(log: Trace, hour: int) -> Trace:
         time = log.get("time_ns")
         if time is None or not time.present.any():
             return log
-        shifts, times = np.zeros(len(log), np.int64), time.values[time.present]
+        shifts = np.zeros(len(log), np.int64)
+        times = time.values[time.present]
         shifts[time.present] = rollovers.in_winter_time(times, np.zeros(len(times), np.int64), hour) * HOUR
         return _shifted(log, shifts)
 
@@ -115,9 +116,11 @@ def _beside(log: Trace, times: tuple[int, int], period: int, fixed: Trace, targe
     if period == YEAR and shift:
         shift = rollovers.moved_to_year(times[0], rollovers.date_of(times[0]).year + shift // YEAR) - times[0]
     log = in_every_reading(partial(_shifted, ns=shift), log) if shift else log
-    first, last = times[0] + shift, times[1] + shift
+    first = times[0] + shift
+    last = times[1] + shift
     name, other = (Path(trace.path or "a log").name for trace in (log, fixed))
-    gap, apart = max(first - target[1], target[0] - last), (sum(target) - first - last) // 2
+    gap = max(first - target[1], target[0] - last)
+    apart = (sum(target) - first - last) // 2
     slack = abs((target[1] - target[0]) - (last - first)) // 2
     moves: dict[int, tuple[str, str]] = {}
     if period:

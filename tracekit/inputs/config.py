@@ -93,7 +93,8 @@ class Config:
         def merged(some: Sequence[str]) -> dict[str, Any]:
             return reduce(overlay, map(part, self._matching(some)), {})
 
-        values, each = merged(files), [merged([file]) for file in files]
+        values = merged(files)
+        each = [merged([file]) for file in files]
         for key in values.keys() & REQUIREMENTS:
             values[key] = tuple(dict.fromkeys(item for one in each for item in one.get(key, ())))
         return values

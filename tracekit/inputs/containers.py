@@ -36,7 +36,8 @@ Member = tuple[str, int, Callable[[], bytes] | str | None]
 MAX_MEMBERS = 100_000
 MAX_TAR_HEADER = 1 << 17
 """The limit on a tar entry's long name or attributes. Python may need quadratic time to parse them."""
-TAR, ZIP = rb"(?s).{257}ustar[\0 ]", rb"PK(?:\x03\x04|\x05\x06)"
+TAR = rb"(?s).{257}ustar[\0 ]"
+ZIP = rb"PK(?:\x03\x04|\x05\x06)"
 AS_CSV = "save the sheet as CSV, and name that file"
 OFFICE = ZIP + rb"(?s:.{26})(?:\[Content_Types\]\.xml|_rels/|docProps/|xl/|mimetype)"
 OFFICE_SUFFIXES = (".xlsx", ".xlsm", ".xlsb", ".ods", ".docx", ".numbers")
@@ -89,7 +90,8 @@ def opened(path: Path) -> Path:
     if not path.is_file():
         return path
     with open_binary(path) as stream:
-        start, is_seekable = stream.read(512), stream.seekable()
+        start = stream.read(512)
+        is_seekable = stream.seekable()
     if re.match(TAR, start) or (re.match(ZIP, start) and not _is_office(path, start)):
         return MemoryPath.of_folder(path, _read_archive(path, is_tar=not start.startswith(b"PK")))
     return path if is_seekable else _seekable(path)
@@ -225,7 +227,8 @@ def _unzip(archive: zipfile.ZipFile, member: zipfile.ZipInfo, path: Path) -> byt
         with archive.open(member) as stream:
             return b"".join(iter(partial(stream.read, step), b""))
     raw = copy(member)
-    raw.compress_type, raw.file_size = zipfile.ZIP_STORED, member.compress_size
+    raw.compress_type = zipfile.ZIP_STORED
+    raw.file_size = member.compress_size
     del raw.CRC
     with decompressed(io.BytesIO(archive.read(raw)), str(path), keep_hole=True) as stream:
         contents = stream.read(member.file_size + 1)

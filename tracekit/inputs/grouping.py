@@ -50,7 +50,8 @@ def group_into_runs(logs: Sequence[Trace], *, mapped: bool = False) -> list[list
     # Many runs of one test record the same processes. Groups are filed by these, so that they are ruled out together.
     groups: dict[frozenset[str], list[list[int]]] = {}
     for log, own in enumerate(recorded):
-        joined, processes = [log], own
+        joined = [log]
+        processes = own
         for theirs in [theirs for theirs in groups if own.isdisjoint(theirs)]:
             for group in list(groups[theirs]):
                 if any(are_related(log, member) for member in group):

@@ -15,7 +15,8 @@ from tracekit.mappings.drafts.meanings import CALLS, MESSAGES
 
 SHARED_WORDS = 0.6
 """Logs with this share of their words in common are written by the same code."""
-MAX_GROUPS, START = 8, 1 << 16
+MAX_GROUPS = 8
+START = 1 << 16
 
 
 class Kinds:
@@ -25,7 +26,8 @@ class Kinds:
     """
 
     def __init__(self, logs: Sequence[Path], draft: Callable[..., Draft]) -> None:
-        self.logs, self.draft = list(logs), draft
+        self.logs = list(logs)
+        self.draft = draft
         self.texts = {log: start_of(log).decode("utf-8", "replace") for log in logs} if len(logs) > 1 else {}
 
     def drafts(self) -> dict[Path, Draft]:

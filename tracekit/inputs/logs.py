@@ -98,7 +98,8 @@ class Logs:
     # Files that nothing recognizes
 
     def _read_each(self, files: Mapping[Paths, Path]) -> dict[Paths, Outcome]:
-        stated, is_asked = [name for name in self.formats if name != INFER], INFER in self.formats
+        stated = [name for name in self.formats if name != INFER]
+        is_asked = INFER in self.formats
         outcomes = dict(zip(files, self._try_each(list(files.values()), stated), strict=True))
         if stated:
             unknown = {paths: file for paths, file in files.items() if is_asked and _is_misfit(outcomes[paths])}
@@ -270,10 +271,15 @@ def draft_for(files: Mapping[str, Path]) -> Draft:
 
 def _as_own_log(piece: Outcome, whole: Trace, rotated: Rotated) -> Outcome:
     """Leaves a file apart, with the reading in which it is a piece of the rotated log."""
-    chosen, evidence, apart, together = "a separate run", "there are long pauses between them", "--separate", "--join"
+    chosen = "a separate run"
+    evidence = "there are long pauses between them"
+    apart = "--separate"
+    together = "--join"
     if rotated.may_be_nodes:
-        chosen, evidence = "a different process", "they record different processes"
-        apart, together = "name them n1.log, n2.log and so on", f"rename the newest to {rotated.live.name}"
+        chosen = "a different process"
+        evidence = "they record different processes"
+        apart = "name them n1.log, n2.log and so on"
+        together = f"rename the newest to {rotated.live.name}"
     reread = None if rotated.may_be_nodes else partial(replace, whole)  # nodes are joined, and each would be the whole
     other = Alternative("they are one log", "the files are named like a rotated log", together, reread)
     guess = Guess(Assumed.READER, f"each file is {chosen}", evidence, apart, [other])

@@ -63,7 +63,8 @@ class MemoryPath(VirtualPath):
     def of_file(cls, path: Path, contents: bytes, origin: Origin | None = None) -> Self:
         """Returns a file with these contents. Its neighbors are those of `path`."""
         file = cls(path)
-        file.tree, file.origin = {**getattr(path, "tree", {}), _absolute(path): contents}, origin
+        file.tree = {**getattr(path, "tree", {}), _absolute(path): contents}
+        file.origin = origin
         return file
 
     @classmethod
@@ -158,7 +159,9 @@ def _relocate(trace: Trace, name: str, origin: Origin) -> Trace:
             return written
         return f"{origin.names[origin.files[int(number) - 1]]}:{origin.lines[int(number) - 1]}"
 
-    columns, source, line = dict(trace.columns), trace.get("source"), trace.get("line")
+    columns = dict(trace.columns)
+    source = trace.get("source")
+    line = trace.get("line")
     if source is not None and source.texts is not None and line is not None and line.texts is None:
         own = (source.values == source.code(name)) & source.present & line.present
         rows = np.clip(line.values.astype(np.int64) - 1, 0, len(origin.lines) - 1)

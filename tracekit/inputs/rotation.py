@@ -115,7 +115,8 @@ class JoinedPath(MemoryPath):
     def of(cls, live: Path, files: Sequence[Path]) -> JoinedPath:
         """Returns the log with this name and these files, oldest first."""
         path = cls(live)
-        path.live, path.files = live, files
+        path.live = live
+        path.files = files
         return path
 
     def absolute(self) -> JoinedPath:
@@ -172,7 +173,8 @@ def _parse(file: Path) -> _Name:
     name = re.sub(SUFFIXES, "", file.name)
     for kind, expression in enumerate(NAMES):
         if match := re.fullmatch(expression, name):
-            live, parts = file.parent / (match["stem"] + (match["end"] or "") or "log"), match.groupdict()
+            live = file.parent / (match["stem"] + (match["end"] or "") or "log")
+            parts = match.groupdict()
             if "day" in parts:
                 return _Name(live, None, match["day"] + (match["later"] or ""), len(match["later"] or "") <= len("T23"))
             return _Name(live, int(match["number"] or 1), "", kind == 1)
@@ -212,8 +214,10 @@ def confirmed(candidate: Rotated, logs: Mapping[str, Trace], join: bool) -> Rota
     logs: the files that could be read by themselves.
     join: whether the user says that they are one run.
     """
-    paths, names = list(candidate.files), [*_parse_all(candidate.files).values()]
-    has_live, is_dated = has_live_file(candidate), any(name.date for name in names)
+    paths = list(candidate.files)
+    names = [*_parse_all(candidate.files).values()]
+    has_live = has_live_file(candidate)
+    is_dated = any(name.date for name in names)
     if len(logs) == len(paths) and any("span.id" in log for log in logs.values()):
         return None  # files of spans are merged anyway
     if any(map(_is_foreign_binary, candidate.files.values())):
@@ -235,7 +239,8 @@ def confirmed(candidate: Rotated, logs: Mapping[str, Trace], join: bool) -> Rota
     if not (has_live or by_times or (shares_process and (join or is_timed)) or (join and is_dated)):
         return None
     is_doubtful = not (join or has_live) and has_long_pause([ranges[path] for path in paths if path in ranges])
-    files, may_be_nodes = {path: candidate.files[path] for path in paths}, not (has_live or is_dated or shares_process)
+    files = {path: candidate.files[path] for path in paths}
+    may_be_nodes = not (has_live or is_dated or shares_process)
     return replace(candidate, files=files, is_doubtful=is_doubtful, may_be_nodes=may_be_nodes)
 
 

@@ -43,7 +43,8 @@ class Stage(Enum):
 
 def split_header(line: str) -> tuple[list[str], str]:
     """Splits a line into the names in its header, such as the logger's or the container's, and its message."""
-    names, position = [], 0
+    names = []
+    position = 0
     while (part := _HEADER.match(line, position)) and part.end() > position:
         name = (part["bracket"] or part["name"] or "").strip()
         if part["name"] and _stage_of_words(split_words(name), has_peer=True) is not Stage.MENTIONED:

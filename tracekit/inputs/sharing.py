@@ -17,7 +17,8 @@ R = TypeVar("R")
 
 def share(task: Callable[[int], R], total: int, *, in_parallel: bool) -> Workers[R]:
     """Returns the workers for some tasks. Each may use an equal share of the memory, and so may this process."""
-    workers, memory = 0, 0
+    workers = 0
+    memory = 0
     if in_parallel and total > 2 and available_workers() and not has_plugins():  # A plugin may keep state, or print.
         memory = allowed()
         workers = min(available_workers(), memory // MINIMUM - 1)

@@ -66,7 +66,8 @@ def _by_content(unwrapped: Unwrapped, format: str | None) -> list[Trace]:
     by_format = defaultdict(list)
     for source in unwrapped.sources:
         by_format[_format_of(unwrapped, source, format)].append(source)
-    unknown, traces = by_format.pop("", []), []
+    unknown = by_format.pop("", [])
+    traces = []
     for name, sources in by_format.items():
         siblings = [source for source in unknown if _service(source) in map(_service, sources)]
         unknown = [source for source in unknown if source not in siblings]

@@ -139,10 +139,12 @@ def as_one_file(path: Path, folder: Path, parts: Sequence[Path]) -> MemoryPath:
     for key, values in partition_columns(parts, folder).items():
         if key not in table.column_names:
             table = table.append_column(key, values.take(files))
-    order, note = np.arange(len(table)), ""
+    order = np.arange(len(table))
+    note = ""
     if len({part.parent for part in parts}) > 1 and (column := _ordering(table.schema)):
         by_column = pa.table({"by": plain(table[column].combine_chunks()), "row": order}).sort_by("by")
-        order, note = np.asarray(by_column["row"]), f"the rows of all partitions are sorted by `{column}`"
+        order = np.asarray(by_column["row"])
+        note = f"the rows of all partitions are sorted by `{column}`"
     buffer = pa.BufferOutputStream()
     pq.write_table(table.take(order), buffer, compression="none")
     names = [Path(*part.parts[len(folder.parts) :]).as_posix() for part in parts]

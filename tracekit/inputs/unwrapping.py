@@ -213,9 +213,11 @@ def _name_programs(fields: Fields) -> pa.Array:
     parts = [fields.get(name, fields["host"]).fill_null("") for name in ("host", "program", "pid")]
     writers = pc.if_else(fields["program"].is_valid(), concatenate(parts[0], "\t", parts[1], "\t", parts[2]), None)
     encoded = writers.dictionary_encode()
-    codes, rows = numbers_of(encoded.indices.fill_null(len(encoded.dictionary))), np.arange(len(writers))
+    codes = numbers_of(encoded.indices.fill_null(len(encoded.dictionary)))
+    rows = np.arange(len(writers))
     first, last = np.zeros((2, len(encoded.dictionary) + 1), np.int64)
-    first[codes[::-1]], last[codes] = rows[::-1], rows
+    first[codes[::-1]] = rows[::-1]
+    last[codes] = rows
     keys = [writer.split("\t", 2) for writer in encoded.dictionary.to_pylist()]
     ends: dict[str, dict[str, int]] = {}
     concurrent = set()

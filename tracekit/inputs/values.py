@@ -130,7 +130,8 @@ def _read_own_columns(columns: Mapping[str, Values], formats: Sequence[str]) -> 
     """Reads a table as it would be read from a Parquet file: with a mapping, or else with a draft."""
     import pyarrow.parquet as pq
 
-    table, buffer = pa.table({name: _as_array(values) for name, values in columns.items()}), pa.BufferOutputStream()
+    table = pa.table({name: _as_array(values) for name, values in columns.items()})
+    buffer = pa.BufferOutputStream()
     pq.write_table(table, buffer, compression="none")
     file = MemoryPath.of_file(Path("table"), buffer.getvalue().to_pybytes())
     logs, errors = Logs(read_traces, formats, join=None, named={"table"}).read_all({"table": file})

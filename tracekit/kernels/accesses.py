@@ -40,7 +40,8 @@ def parse_lines(
     numbers_out: shape (fields, lines).
     Returns the number of lines before the first malformed one, and whether all numbers fit into 63 bits.
     """
-    at, fit = 0, True
+    at = 0
+    fit = True
     for line in range(len(marks_out)):
         at = skip_blanks(text, at)
         mark = text[at]
@@ -58,7 +59,8 @@ def parse_lines(
                 number = 0
                 while 0 <= (digit := text[at] - ZERO) <= 9:
                     if number >= MAX_NUMBER // 10 and number > (MAX_NUMBER - digit) // 10:
-                        number, fit = 0, False
+                        number = 0
+                        fit = False
                     number = 10 * number + digit
                     at += 1
                 if not 0 < at - begin <= MAX_DIGITS:

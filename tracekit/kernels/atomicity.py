@@ -25,7 +25,9 @@ from tracekit.kernels.engine import kernel
 Array = NDArray[np.int64]
 Flags = NDArray[np.bool_]
 
-ATOMIC, NOT_ATOMIC, UNDECIDED = 1, 0, -1
+ATOMIC = 1
+NOT_ATOMIC = 0
+UNDECIDED = -1
 
 
 @kernel
@@ -47,7 +49,9 @@ def epoch(
     tails: Array,
 ) -> tuple[int, int]:
     """Places the epoch that starts with a write. Returns its number of writes (0 on failure) and the steps taken."""
-    write, last, tail = begin, tails[0], tails[1]
+    write = begin
+    last = tails[0]
+    tail = tails[1]
     writes = reads = 0
     fits = True
     while True:
@@ -82,7 +86,8 @@ def epoch(
     if fits:
         while last > lowest_write and gone_write[last - 1]:
             last -= 1
-        tails[0], tails[1] = last, tail
+        tails[0] = last
+        tails[1] = tail
         return writes, writes + reads
     for i in range(writes):
         gone_write[trail_write[i]] = False
@@ -109,18 +114,24 @@ def is_atomic(
 
     The worst case is O(n^2), so it returns UNDECIDED after `most` steps.
     """
-    gone_write, gone_read = np.zeros(len(start), np.bool_), np.zeros(len(read_start), np.bool_)
-    trail_write, trail_read = np.empty(len(start), np.int64), np.empty(len(read_start), np.int64)
+    gone_write = np.zeros(len(start), np.bool_)
+    gone_read = np.zeros(len(read_start), np.bool_)
+    trail_write = np.empty(len(start), np.int64)
+    trail_read = np.empty(len(read_start), np.int64)
     tails = np.empty(2, np.int64)
     steps = 0
     for key in range(len(write_first) - 1):
-        low, high = write_first[key], write_first[key + 1]
-        tails[0], tails[1] = high, read_first[key + 1]
-        head, left = low, high - low
+        low = write_first[key]
+        high = write_first[key + 1]
+        tails[0] = high
+        tails[1] = read_first[key + 1]
+        head = low
+        left = high - low
         while left > 0:
             while gone_write[by_done[head]]:
                 head += 1
-            taken, i = 0, head
+            taken = 0
+            i = head
             while taken == 0 and i < high and done[by_done[i]] >= start[tails[0] - 1]:
                 if not gone_write[by_done[i]]:
                     taken, more = epoch(

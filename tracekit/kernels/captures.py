@@ -22,8 +22,9 @@ SAVE = 3
 BEGIN, END, BOUNDARY, ACCEPT = 4, 5, 6, 7
 
 MATCH, NO_MATCH, UNDECIDED = 0, 1, 2
-STEPS_PER_BYTE, DEPTH = 32, 1024
-"""A string that needs more steps, or more pending choices, is UNDECIDED. That keeps the time linear."""
+# A string that needs more steps, or more pending choices, is UNDECIDED. That keeps the time linear.
+STEPS_PER_BYTE = 32
+DEPTH = 1024
 SEARCH_STEPS_PER_BYTE = 8
 """With more steps than this, RE2 is no slower at searching a whole text."""
 
@@ -51,28 +52,40 @@ def match(
     choices: a stack. A row is an instruction with the highest and lowest position at which to resume there, or the
         complement of a slot with the value to restore.
     """
-    counter, depth = 0, 0
+    counter = 0
+    depth = 0
     while steps > 0 and depth < DEPTH:
-        operation, argument = program[counter, 0], program[counter, 1]
-        succeeds, advance = True, 1
+        operation = program[counter, 0]
+        argument = program[counter, 1]
+        succeeds = True
+        advance = 1
         steps -= 1
         if operation == RUN:
-            first, lowest, limit = at, at + program[counter, 2], min(stop, at + program[counter, 3])
+            first = at
+            lowest = at + program[counter, 2]
+            limit = min(stop, at + program[counter, 3])
             while at < limit and sets[argument, text[at]]:
                 at += 1
             steps -= at - first
             succeeds = at >= lowest and (first == stop or text[first] & 0xC0 != 0x80)  # not inside a character
             if succeeds and at > lowest:
-                choices[depth, 0], choices[depth, 1], choices[depth, 2] = counter + 1, at - 1, lowest
+                choices[depth, 0] = counter + 1
+                choices[depth, 1] = at - 1
+                choices[depth, 2] = lowest
                 depth += 1
         elif operation == SPLIT:
-            choices[depth, 0], choices[depth, 1], choices[depth, 2] = counter + program[counter, 2], at, at
-            depth, advance = depth + 1, argument
+            choices[depth, 0] = counter + program[counter, 2]
+            choices[depth, 1] = at
+            choices[depth, 2] = at
+            depth = depth + 1
+            advance = argument
         elif operation == JUMP:
             advance = argument
         elif operation == SAVE:
-            choices[depth, 0], choices[depth, 1] = ~argument, slots_out[argument]
-            depth, slots_out[argument] = depth + 1, at
+            choices[depth, 0] = ~argument
+            choices[depth, 1] = slots_out[argument]
+            depth = depth + 1
+            slots_out[argument] = at
         elif operation == BOUNDARY:
             succeeds = (at > start and WORD[text[at - 1]]) != (at < stop and WORD[text[at]])
         elif operation == ACCEPT:
@@ -89,7 +102,8 @@ def match(
             slots_out[~choices[depth, 0]] = choices[depth, 1]
         if not depth:
             return NO_MATCH, steps
-        counter, at = choices[depth - 1, 0], choices[depth - 1, 1]
+        counter = choices[depth - 1, 0]
+        at = choices[depth - 1, 1]
         choices[depth - 1, 1] -= 1
         if at == choices[depth - 1, 2]:
             depth -= 1
@@ -104,7 +118,9 @@ def match_all(program: Int64, sets: Bool, text: Bytes, offsets: Int64, outcome_o
     """
     choices = np.empty((DEPTH, 3), np.int64)
     for row in range(len(outcome_out)):
-        start, stop, unusual = offsets[row], offsets[row + 1], False
+        start = offsets[row]
+        stop = offsets[row + 1]
+        unusual = False
         for byte in text[start:stop]:
             unusual |= (byte > 127) | (byte == NEWLINE)
         outcome_out[row] = UNDECIDED
@@ -123,7 +139,9 @@ def search(program: Int64, sets: Bool, text: Bytes, slots_out: Int64) -> int:
     slots_out: shape (matches, 2 * groups), zero on entry.
     """
     choices = np.empty((DEPTH, 3), np.int64)
-    at, count, steps = 0, 0, SEARCH_STEPS_PER_BYTE * (len(text) + 1024)
+    at = 0
+    count = 0
+    steps = SEARCH_STEPS_PER_BYTE * (len(text) + 1024)
     while at < len(text):
         if count == len(slots_out):
             return -1
@@ -131,7 +149,8 @@ def search(program: Int64, sets: Bool, text: Bytes, slots_out: Int64) -> int:
         if outcome == UNDECIDED:
             return -1
         if outcome == MATCH and slots_out[count, 1] > at:
-            at, count = slots_out[count, 1], count + 1
+            at = slots_out[count, 1]
+            count = count + 1
         else:
             slots_out[count, :] = 0
             at += 1
@@ -181,7 +200,8 @@ def value_after_key(text: Bytes, at: int, stop: int) -> tuple[int, int]:
 def values_of_key(text: Bytes, offsets: Int64, key: Bytes, spans_out: Int64) -> None:
     """Finds the first value of a key in each string. spans_out: shape (strings, 2), zero on entry."""
     for row in range(len(spans_out)):
-        start, stop = offsets[row], offsets[row + 1]
+        start = offsets[row]
+        stop = offsets[row + 1]
         for at in range(start, stop - len(key) + 1):
             if text[at] != key[0] or (at > start and (WORD[text[at - 1]] or text[at - 1] in (DOT, DASH))):
                 continue
@@ -190,7 +210,8 @@ def values_of_key(text: Bytes, offsets: Int64, key: Bytes, spans_out: Int64) -> 
                 same += 1
             begin, end = value_after_key(text, at + same, stop) if same == len(key) else (-1, -1)
             if begin >= 0:
-                spans_out[row, 0], spans_out[row, 1] = begin, end
+                spans_out[row, 0] = begin
+                spans_out[row, 1] = end
                 break
 
 
@@ -198,6 +219,7 @@ def values_of_key(text: Bytes, offsets: Int64, key: Bytes, spans_out: Int64) -> 
 def gather(text: Bytes, starts: Int64, offsets: Int64, text_out: Bytes) -> None:
     """Copies from each start to the string of `text_out` that the offsets delimit."""
     for row in range(len(starts)):
-        source, target = text[starts[row] :], text_out[offsets[row] : offsets[row + 1]]
+        source = text[starts[row] :]
+        target = text_out[offsets[row] : offsets[row + 1]]
         for at in range(len(target)):
             target[at] = source[at]

@@ -55,7 +55,8 @@ def clocks(
     cursor_out: where each chain stopped. waits_out: the node that it waits for there, or -1.
     Returns the number of nodes ordered, which is less than all if there is a cycle.
     """
-    k, width = len(starts), clocks_out.shape[1]
+    k = len(starts)
+    width = clocks_out.shape[1]
     now = np.zeros((k, width), np.int32)
     first_waiter = np.full(k, -1, np.int64)
     next_waiter = np.full(k, -1, np.int64)
@@ -171,7 +172,8 @@ def conflicts(
             continue
         key = nodes[u, 1]
         for g in range(key_groups[key], key_groups[key + 1]):
-            low, other = groups[g, 1], groups[g, 0]
+            low = groups[g, 1]
+            other = groups[g, 0]
             if source >= 0 and now[other] <= clocks[nodes[source, 3], other]:
                 continue
             at = last_below(members, low, groups[g + 1, 1], now[other])
@@ -221,9 +223,11 @@ def followers(
         source = nodes[u, 2]
         if source < -1:
             continue
-        chain, key = nodes[u, 0], nodes[u, 1]
+        chain = nodes[u, 0]
+        key = nodes[u, 1]
         for g in range(key_groups[key], key_groups[key + 1]):
-            low, high = groups[g, 1], groups[g + 1, 1]
+            low = groups[g, 1]
+            high = groups[g + 1, 1]
             end = high
             while source >= 0 and low < high:
                 middle = (low + high) // 2

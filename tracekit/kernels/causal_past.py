@@ -41,18 +41,22 @@ def assign_slots(first_edge: Array, tails: Array, first_read: Array, reads: Arra
         mine = -1
         for e in range(first_edge[v], first_edge[v + 1]):
             if mine < 0 and until[tails[e]] == 2 * v:
-                mine, until[tails[e]] = slot_out[tails[e]], -1
+                mine = slot_out[tails[e]]
+                until[tails[e]] = -1
         if mine < 0 and vacant > 0:
             vacant -= 1
             mine = free[vacant]
         elif mine < 0:
-            mine, slots = slots, slots + 1
+            mine = slots
+            slots = slots + 1
         slot_out[v] = mine
-        edges, own_reads = first_edge[v + 1] - first_edge[v], first_read[v + 1] - first_read[v]
+        edges = first_edge[v + 1] - first_edge[v]
+        own_reads = first_read[v + 1] - first_read[v]
         for i in range(-1, edges + own_reads):
             u = v if i < 0 else tails[first_edge[v] + i] if i < edges else reads[first_read[v] + i - edges, 1]
             if 0 <= u <= v and until[u] >> 1 == v:
-                free[vacant], until[u] = slot_out[u], -1
+                free[vacant] = slot_out[u]
+                until[u] = -1
                 vacant += 1
     return slots
 
@@ -60,7 +64,8 @@ def assign_slots(first_edge: Array, tails: Array, first_read: Array, reads: Arra
 @kernel
 def merge_predecessors(v: int, first_edge: Array, tails: Array, slot: Array, clocks: Array) -> None:
     """Computes the clock of everything that precedes node v."""
-    now, stale = clocks[slot[v]], True
+    now = clocks[slot[v]]
+    stale = True
     for e in range(first_edge[v], first_edge[v + 1]):
         if slot[tails[e]] == slot[v]:
             stale = False
@@ -92,7 +97,8 @@ def precedes(
     """Whether the first node of each pair precedes the second. The pairs are sorted by the second. O((n + e) k)."""
     v = begin
     for i in range(len(pairs)):
-        earlier, later = pairs[i, 0], pairs[i, 1]
+        earlier = pairs[i, 0]
+        later = pairs[i, 1]
         while v <= later:
             merge_predecessors(v, first_edge, tails, slot, clocks)
             if column[v] >= 0:
@@ -139,9 +145,11 @@ def conflicts(
     Returns the number of pairs, of which it writes as many as fit. O((n + e) k), plus O(log n) for each pair.
     """
     # Each group's column and the last of its writes so far lie side by side, because every read scans those of its key.
-    newest, passed = np.zeros((len(groups), 2), np.int32), np.empty(len(groups), np.int32)
+    newest = np.zeros((len(groups), 2), np.int32)
+    passed = np.empty(len(groups), np.int32)
     for g in range(len(groups)):
-        newest[g, 0], passed[g] = groups[g, 0], groups[g, 1]
+        newest[g, 0] = groups[g, 0]
+        passed[g] = groups[g, 1]
     follower = np.full(len(members), -1, np.int32)  # A later write with which each write is already paired.
     unknown = np.empty(clocks.shape[1] + 1, np.int32)
     count = arrived = 0
@@ -149,14 +157,17 @@ def conflicts(
         merge_predecessors(v, first_edge, tails, slot, clocks)
         now = clocks[slot[v]]
         for r in range(first_read[v], first_read[v + 1]):
-            key, source = reads[r, 0], reads[r, 1]
-            known, candidates = clocks[slot[source] if 0 <= source < v else len(clocks) - 1], 0
+            key = reads[r, 0]
+            source = reads[r, 1]
+            known = clocks[slot[source] if 0 <= source < v else len(clocks) - 1]
+            candidates = 0
             for group in range(np.uint32(key_groups[key]), np.uint32(key_groups[key + 1])):
                 unknown[np.uint32(candidates)] = group
                 candidates += newest[group, 1] > known[np.uint32(newest[group, 0])]
             for i in range(candidates):
                 g = unknown[i]
-                c, at = newest[g, 0], passed[g] - 1
+                c = newest[g, 0]
+                at = passed[g] - 1
                 if now[c] <= known[c]:
                     continue
                 if newest[g, 1] > now[c]:
@@ -172,7 +183,8 @@ def conflicts(
                     if column[source] >= 0 and (other < 0 or source < other):
                         follower[at] = source
                 if count < len(pairs_out):
-                    pairs_out[count, 0], pairs_out[count, 1] = at, r
+                    pairs_out[count, 0] = at
+                    pairs_out[count, 1] = r
                 count += 1
                 if source < 0 and count >= verbatim:  # One write is enough to refute a read of the initial value.
                     break

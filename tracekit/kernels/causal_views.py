@@ -40,8 +40,10 @@ def peel(
     Returns the number of rows, or -1 if all nodes were removed.
     """
     n = len(nodes)
-    ready, waiting = np.empty(n, np.int32), np.empty(n, np.int32)
-    expected, expected_by = np.full(keys, FREE, np.int32), np.empty(keys, np.int32)
+    ready = np.empty(n, np.int32)
+    waiting = np.empty(n, np.int32)
+    expected = np.full(keys, FREE, np.int32)
+    expected_by = np.empty(keys, np.int32)
     first_waiting = np.full(keys, -1, np.int32)
     count = removed = forced = 0
     for start in range(n):
@@ -54,39 +56,50 @@ def peel(
             count -= 1
             u = int(ready[count])
         else:
-            u, own = own, own - 1
-        chain, key, source = nodes[u, 0], nodes[u, 1], nodes[u, 2]
+            u = own
+            own = own - 1
+        chain = nodes[u, 0]
+        key = nodes[u, 1]
+        source = nodes[u, 2]
         mine = first <= u < last
         if is_write[u] or (mine and source >= -1):
             write = u if is_write[u] else int(source)
             if expected[key] == FREE and not is_write[u]:
-                expected[key], expected_by[key] = source, u
+                expected[key] = source
+                expected_by[key] = u
             elif expected[key] != FREE and expected[key] != write:
                 if write >= 0:
-                    forced_out[forced, 0], forced_out[forced, 1] = write, expected[key]
+                    forced_out[forced, 0] = write
+                    forced_out[forced, 1] = expected[key]
                     forced_out[forced, 2] = expected_by[key]
                     forced += 1
                 if not is_write[u] and expected[key] >= 0:
-                    forced_out[forced, 0], forced_out[forced, 1], forced_out[forced, 2] = expected[key], source, u
+                    forced_out[forced, 0] = expected[key]
+                    forced_out[forced, 1] = source
+                    forced_out[forced, 2] = u
                     forced += 1
                 if mine or expected[key] < 0:
                     return forced
-                waiting[u], first_waiting[key] = first_waiting[key], u
+                waiting[u] = first_waiting[key]
+                first_waiting[key] = u
                 continue
             elif is_write[u] and expected[key] == u:
                 expected[key] = FREE
                 while first_waiting[key] >= 0:
-                    ready[count], first_waiting[key] = first_waiting[key], waiting[first_waiting[key]]
+                    ready[count] = first_waiting[key]
+                    first_waiting[key] = waiting[first_waiting[key]]
                     count += 1
         removed += 1
-        e, turn = heads[u], 0
+        e = heads[u]
+        turn = 0
         while turn < 2 or e >= 0:
             if turn == 0:
                 before = source if reader < 0 or reader == chain else -1
             elif turn == 1:
                 before = u - 1 if u > 0 and nodes[u - 1, 0] == chain else -1
             else:
-                before, e = edges[e, 0], edges[e, 1]
+                before = edges[e, 0]
+                e = edges[e, 1]
             turn += 1
             if before >= 0:
                 successors[before] -= 1

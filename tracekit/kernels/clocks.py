@@ -59,8 +59,10 @@ def timed(
     processes = 1
     for p in process:
         processes = max(processes, p + 1)
-    last, last_place = np.full(processes, -1, np.int64), np.zeros(processes, np.int64)
-    count, stopped = np.zeros(processes, np.int64), np.zeros(processes, np.bool_)
+    last = np.full(processes, -1, np.int64)
+    last_place = np.zeros(processes, np.int64)
+    count = np.zeros(processes, np.int64)
+    stopped = np.zeros(processes, np.bool_)
     for i in range(len(process)):
         row = rows[i] if len(rows) else i
         p = process[row]
@@ -135,7 +137,8 @@ def lamport_errors(
     for row in range(start, end):
         if not present[row]:
             continue
-        earlier, send = before[row], send_of[row]
+        earlier = before[row]
+        send = send_of[row]
         if earlier >= 0 and clock[row] < clock[earlier]:
             found_out[row] = RESTART_RESET if restarted[row] else WENT_BACK
         elif send >= 0 and present[send] and clock[row] <= clock[send]:
@@ -218,19 +221,23 @@ def vector_errors(
     rows: all rows in program order; empty to use file order. state: the bits above, for each row, without MISSED.
     mine: shape (components,): the processes to judge. Each is independent of the others.
     """
-    last, largest = np.full(len(mine), -1, np.int64), np.zeros(len(mine), np.int64)
+    last = np.full(len(mine), -1, np.int64)
+    largest = np.zeros(len(mine), np.int64)
     for i in range(len(process)):
         row = rows[i] if len(rows) else i
         own = process[row]
         if state[row] == 0 or not mine[own]:
             continue
         bits = int(state[row]) + MISSED * missed[row]
-        before, send = last[own], send_of[row]
+        before = last[own]
+        send = send_of[row]
         if send >= 0 and state[send] == 0:
             send = -1
             bits |= LEARNED
-        here, size = offsets[row], offsets[row + 1] - offsets[row]
-        first, end = 0, max(size, own + 1)
+        here = offsets[row]
+        size = offsets[row + 1] - offsets[row]
+        first = 0
+        end = max(size, own + 1)
         alike = own < size
         for other in (before, send):
             if other >= 0:
@@ -239,10 +246,12 @@ def vector_errors(
         if alike and before >= 0:
             brought_at = offsets[send] if send >= 0 else offsets[before]
             if only_own_differs(here, offsets[before], brought_at, size, own, clock):
-                first, end = own, own + 1
+                first = own
+                end = own + 1
         for c in range(first, end):
             at = entry(row, c, offsets, clock)
-            earlier, brought = entry(before, c, offsets, clock), entry(send, c, offsets, clock)
+            earlier = entry(before, c, offsets, clock)
+            brought = entry(send, c, offsets, clock)
             if c != own:
                 error = other_error(at, earlier, brought, bits)
             elif before >= 0:

@@ -25,7 +25,10 @@ def rank_times(
     by_start, by_end: the operations sorted by key, and then by that time.
     ranks_out: shape (2, n): the numbers of the starts and of the ends.
     """
-    n, started, ended, rank = len(key), 0, 0, 0
+    n = len(key)
+    started = 0
+    ended = 0
+    rank = 0
     for k in range(len(never_out)):
         while ended < n and key[by_end[ended]] == k:
             time = end[by_end[ended]]
@@ -98,7 +101,8 @@ def next_free(enter: Int32, leave: Int32, next_out: Int32) -> None:
         if leave[v, 0] > enter[v, 1] + 1:
             next_out[enter[v, 1] + 1] += 1
             next_out[leave[v, 0]] -= 1
-    depth, free = 0, 0
+    depth = 0
+    free = 0
     for p in range(len(next_out) - 1, -1, -1):
         if depth == 0:
             free = p
@@ -119,9 +123,14 @@ def queue_order(key: Array, bounds: Int32, sorted_by: Int32, state: Int8, order_
     stuck_out: shape (keys, 3), -1 on entry: for a key without an order, two or three elements that block each other.
     """
     n = len(key)
-    entering, heading, entered, headed, second = 0, 0, 0, 0, 0
+    entering = 0
+    heading = 0
+    entered = 0
+    headed = 0
+    second = 0
     ready = np.empty(n, np.int64)
-    height, placed = 0, 0
+    height = 0
+    placed = 0
     while True:
         if height > 0:
             height -= 1
@@ -135,7 +144,8 @@ def queue_order(key: Array, bounds: Int32, sorted_by: Int32, state: Int8, order_
             return placed
         while state[sorted_by[3, headed]] >= 4:
             headed += 1
-        enters, heads = sorted_by[1, entered], sorted_by[3, headed]
+        enters = sorted_by[1, entered]
+        heads = sorted_by[3, headed]
         while entering < n and bounds[0, sorted_by[0, entering]] <= bounds[1, enters]:
             v = sorted_by[0, entering]
             entering += 1
@@ -163,7 +173,8 @@ def queue_order(key: Array, bounds: Int32, sorted_by: Int32, state: Int8, order_
                 height += 1
         if height == 0:
             k = key[enters]
-            stuck_out[k, 0], stuck_out[k, 1] = enters, heads
+            stuck_out[k, 0] = enters
+            stuck_out[k, 1] = heads
             if second < n:
                 stuck_out[k, 2] = sorted_by[3, second]
             place = entered
@@ -194,7 +205,8 @@ def fill(tree: Array) -> None:
 def find(tree: Array, low: int, high: int, bound: int) -> int:
     """Some leaf in low..high-1 whose value is at most `bound`, or -1. O(log n)."""
     leaves = len(tree) // 2
-    left, right = low + leaves, high + leaves
+    left = low + leaves
+    right = high + leaves
     node = -1
     while left < right and node < 0:
         if left & 1:
@@ -218,8 +230,10 @@ def find(tree: Array, low: int, high: int, bound: int) -> int:
 def add(cover: Array, low: int, high: int, by: int) -> None:
     """Adds to the leaves low..high-1 of a minimum tree with lazy additions. cover: shape (2, 2 * leaves)."""
     leaves = cover.shape[1] // 2
-    left, right = low + leaves, high + leaves
-    first, last = left, right - 1
+    left = low + leaves
+    right = high + leaves
+    first = left
+    last = right - 1
     while left < right:
         if left & 1:
             cover[0, left] += by
@@ -251,19 +265,28 @@ def first_zero(cover: Array, low: int, high: int, todo: Array) -> int:
     todo: a stack for the nodes to visit, leftmost on top: node, sum of the additions above it, first leaf, width.
     """
     leaves = cover.shape[1] // 2
-    todo[0, 0], todo[0, 1], todo[0, 2], todo[0, 3] = 1, 0, 0, leaves
+    todo[0, 0] = 1
+    todo[0, 1] = 0
+    todo[0, 2] = 0
+    todo[0, 3] = leaves
     height = 1
     while height > 0:
         height -= 1
-        node, above, start, width = todo[height, 0], todo[height, 1], int(todo[height, 2]), todo[height, 3]
+        node = todo[height, 0]
+        above = todo[height, 1]
+        start = int(todo[height, 2])
+        width = todo[height, 3]
         if start >= high or start + width <= low or cover[0, node] + above > 0:
             continue
         if width == 1:
             return start
-        half, above = width // 2, above + cover[1, node]
+        half = width // 2
+        above = above + cover[1, node]
         for side in (1, 0):
-            todo[height, 0], todo[height, 1] = 2 * node + side, above
-            todo[height, 2], todo[height, 3] = start + side * half, half
+            todo[height, 0] = 2 * node + side
+            todo[height, 1] = above
+            todo[height, 2] = start + side * half
+            todo[height, 3] = half
             height += 1
     return -1
 
@@ -286,24 +309,33 @@ def stack_order(
     place_out: shape (n, 3), -1 on entry: the cuts of the push and the pop, and a serial number.
     stuck_out: shape (points, 2): the parts that have no bottom element. Their number is returned.
     """
-    n, points = elements.shape[1], len(first) - 1
+    n = elements.shape[1]
+    points = len(first) - 1
     # Two trees over the unplaced elements: the start of each push, and the negated end of the pop for the candidates.
-    began, ends, todo = trees[0], trees[1], np.empty((130, 4), np.int64)
-    leaves, covers = trees.shape[1] // 2, cover.shape[1] // 2
+    began = trees[0]
+    ends = trees[1]
+    todo = np.empty((130, 4), np.int64)
+    leaves = trees.shape[1] // 2
+    covers = cover.shape[1] // 2
     for v in range(n):
         began[leaves + v] = elements[2, v]
         if elements[1, v] > elements[0, v] + 1:
             cover[0, covers + elements[0, v] + 1] += 1
             cover[0, covers + elements[1, v]] -= 1
     fill(began)
-    height, cut, nth, stuck, depth = 0, 0, 0, 0, 0
+    height = 0
+    cut = 0
+    nth = 0
+    stuck = 0
+    depth = 0
     for p in range(points):
         depth += cover[0, covers + p]
         cover[0, covers + p] = depth
         if depth == 0:
             cover[0, covers + p] = NONE
             if p > 0:
-                parts[height, 0], parts[height, 1] = cut, p
+                parts[height, 0] = cut
+                parts[height, 1] = p
                 height += 1
             cut = p
     for p in range(points, covers):
@@ -311,8 +343,10 @@ def stack_order(
     fill(cover[0])
     while height > 0:
         height -= 1
-        left, right = parts[height, 0], parts[height, 1]
-        low, high = first[left], first[right]
+        left = parts[height, 0]
+        right = parts[height, 1]
+        low = first[left]
+        high = first[right]
         while True:
             v = find(began, low, high, left)
             while v >= 0:
@@ -322,11 +356,14 @@ def stack_order(
             v = find(ends, low, high, -right)
             if v < 0:
                 if find(began, low, high, NONE - 1) >= 0 or find(ends, low, high, NONE - 1) >= 0:
-                    stuck_out[stuck, 0], stuck_out[stuck, 1] = left, right
+                    stuck_out[stuck, 0] = left
+                    stuck_out[stuck, 1] = right
                     stuck += 1
                 break
             put(ends, v, NONE)
-            place_out[v, 0], place_out[v, 1], place_out[v, 2] = left, right, nth
+            place_out[v, 0] = left
+            place_out[v, 1] = right
+            place_out[v, 2] = nth
             nth += 1
             if elements[1, v] <= elements[0, v] + 1:
                 continue
@@ -336,12 +373,14 @@ def stack_order(
             while p >= 0:
                 cover[0, covers + p] = NONE
                 raise_minima(cover, covers + p)
-                parts[height, 0], parts[height, 1] = cut, p
+                parts[height, 0] = cut
+                parts[height, 1] = p
                 height += 1
                 cut = p
                 p = first_zero(cover, p + 1, elements[1, v], todo)
             if cut > left:
-                parts[height, 0], parts[height, 1] = cut, right
+                parts[height, 0] = cut
+                parts[height, 1] = right
                 height += 1
                 break
     return stuck
@@ -354,7 +393,9 @@ def stack_deadlines(pushes: Int32, demands: Int32, deadline_out: Int32) -> None:
     pushes: shape (n, 2): the start and end of each push, sorted by the end.
     demands: shape (d, 3), sorted by the end: the start and end of a pop, and the end of its element's push or else -1.
     """
-    waiting, height, entered = np.empty(len(pushes), np.int64), 0, 0
+    waiting = np.empty(len(pushes), np.int64)
+    height = 0
+    entered = 0
     for d in range(len(demands)):
         while entered < len(pushes) and pushes[entered, 1] < demands[d, 0]:
             waiting[height] = entered

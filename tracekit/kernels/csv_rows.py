@@ -18,8 +18,14 @@ def rows(text: Array, start: int, delimiter: int, padded: int, lines_out: Array)
     padded: whether spaces may come before that mark.
     lines_out: int64, shape (m, 2): the first and the last line of as many rows as fit, counting from 0 at `start`.
     """
-    count, line, cut, quoted, closed = 0, 0, 0, False, -1
-    begin, first = start, 0  # The offset and the line at which the current row starts.
+    count = 0
+    line = 0
+    cut = 0
+    quoted = False
+    closed = -1
+    # The offset and the line at which the current row starts.
+    begin = start
+    first = 0
     for i in range(max(start, 0), len(text)):
         c = text[i]
         if c == 34:
@@ -31,7 +37,9 @@ def rows(text: Array, start: int, delimiter: int, padded: int, lines_out: Array)
             line += int(c == 10)
             if not quoted:
                 count = add_row(lines_out, count, first, line - int(c == 10)) if i > begin else count
-                begin, first, cut = i + 1, line, (i + 1 if c == 10 else cut)
+                begin = i + 1
+                first = line
+                cut = i + 1 if c == 10 else cut
     if begin < len(text):
         count = add_row(lines_out, count, first, line - int(text[len(text) - 1] == 10))
     return count, cut
@@ -41,7 +49,8 @@ def rows(text: Array, start: int, delimiter: int, padded: int, lines_out: Array)
 def add_row(lines_out: Array, count: int, first: int, last: int) -> int:
     """Appends a row if it fits, and returns the new number of rows."""
     if count < len(lines_out):
-        lines_out[count, 0], lines_out[count, 1] = first, last
+        lines_out[count, 0] = first
+        lines_out[count, 1] = last
     return count + 1
 
 

@@ -94,7 +94,10 @@ def condense(weights: Int64, requires: Int8, required: Int8, starts: Int64, firs
     for p in range(len(starts) - 1):
         size = 0
         for i in range(starts[p], starts[p + 1]):
-            begin[size], total[size], needs[size], needed[size] = i, weights[i], requires[i], required[i]
+            begin[size] = i
+            total[size] = weights[i]
+            needs[size] = requires[i]
+            needed[size] = required[i]
             size += 1
             while size > 0:
                 top = size - 1

@@ -58,7 +58,8 @@ def skip_blank(text: Array, i: int, end: int, json: int) -> int:
 @kernel
 def skip_atom(text: Array, i: int, end: int, json: int) -> int:
     """The offset after a number, symbol or keyword. It consumes at least one byte."""
-    i, bit = i + 1, 1 << json
+    i = i + 1
+    bit = 1 << json
     while i < end and not ENDS_ATOM[text[i & UNSIGNED]] & bit:
         i += 1
     return i
@@ -142,10 +143,14 @@ def same_bytes(text: Array, words: Array, a: int, b: int, length: int) -> bool:
     """Whether the bytes at two offsets are equal. words: int64: the eight bytes from each offset of the text."""
     if length < 8:
         while length and text[a & UNSIGNED] == text[b & UNSIGNED]:
-            a, b, length = a + 1, b + 1, length - 1
+            a = a + 1
+            b = b + 1
+            length = length - 1
         return length == 0
     while length > 8 and words[a] == words[b]:
-        a, b, length = a + 8, b + 8, length - 8
+        a = a + 8
+        b = b + 8
+        length = length - 8
     return length <= 8 and bool(words[a + length - 8] == words[b + length - 8])
 
 
@@ -173,32 +178,43 @@ def scan_map(
     text: Array, words: Array, i: int, limit: int, json: int, stack: Array, keys: Array, out: Array, state: Array
 ) -> int:
     """Records the values of the map at `i`. Returns the offset after it or of an error. See `scan`."""
-    known, row, number, seen, status = int(state[KNOWN]), int(state[MAPS]), MAX_KEYS, 0, GOOD
+    known = int(state[KNOWN])
+    row = int(state[MAPS])
+    number = MAX_KEYS
+    seen = 0
+    status = GOOD
     i += 1
     while True:
-        gap, previous, start, stop = i, number, 0, 0
+        gap = i
+        previous = number
+        start = 0
+        stop = 0
         value = after_expected_key(text, words, i, limit, keys, previous)
         if value < 0:
             start = skip_blank(text, i, limit, json)
             if start >= limit:
-                i, status = limit, UNCLOSED
+                i = limit
+                status = UNCLOSED
                 break
             if text[start] == 125:
                 i = start + 1
                 break
             value = stop = skip_form(text, start, limit, json, stack)
             if stop < 0:
-                i, status = ~stop, UNCLOSED
+                i = ~stop
+                status = UNCLOSED
                 break
             status = UNUSUAL if text[start] != 34 and (json or text[start] != 58) else status
         value = skip_blank(text, value, limit, json)
         if value >= limit or text[value] == 125:
-            i, status = value, (ODD if value < limit else UNCLOSED)
+            i = value
+            status = ODD if value < limit else UNCLOSED
             break
         c = text[value]
         i = skip_atom(text, value, limit, json) if is_plain(c) else skip_form(text, value, limit, json, stack)
         if i < 0:
-            i, status = ~i, UNCLOSED
+            i = ~i
+            status = UNCLOSED
             break
         if status == UNUSUAL or (c == 35 and value + 1 < limit and text[value + 1] == 95):
             status = UNUSUAL
@@ -208,16 +224,23 @@ def scan_map(
             status = TOO_MANY
             break
         if number == known:
-            keys[number, 0], keys[number, 1], known = start, stop, known + 1
+            keys[number, 0] = start
+            keys[number, 1] = stop
+            known = known + 1
             out[number, :row] = -1
         if 0 < stop < value:  # Without a blank after it, the key could be the start of a longer one.
-            keys[previous, NEXT], keys[previous, GAP], keys[previous, GAP_SIZE] = number, gap, value - gap
+            keys[previous, NEXT] = number
+            keys[previous, GAP] = gap
+            keys[previous, GAP_SIZE] = value - gap
         if seen >> number & 1:
             status = TWICE
             break
         seen |= 1 << number
-        out[number, row, 0], out[number, row, 1] = value, i
-    state[KNOWN], state[USED], state[STATUS] = known, (seen if status == GOOD else 0), status
+        out[number, row, 0] = value
+        out[number, row, 1] = i
+    state[KNOWN] = known
+    state[USED] = seen if status == GOOD else 0
+    state[STATUS] = status
     return i
 
 
@@ -250,7 +273,11 @@ def scan(
     state: int64, shape (7,), zero at first: the offset, keys known, maps found by this call, scratch, open top-level
         brackets, scratch, and the line.
     """
-    i, line, end, row, used = int(state[OFFSET]), int(state[LINE]), len(text), 0, 0
+    i = int(state[OFFSET])
+    line = int(state[LINE])
+    end = len(text)
+    row = 0
+    used = 0
     while True:
         i = skip_blank(text, i, end, json)
         if i >= end or row == maps_out.shape[1]:
@@ -268,17 +295,25 @@ def scan(
             i = skip_atom(text, i, end, json)
         else:
             line = line_at(ends, line, i)
-            maps_out[0, row], maps_out[3, row] = i, line
-            state[MAPS], state[USED], state[STATUS] = row, 0, NO_MAP
+            maps_out[0, row] = i
+            maps_out[3, row] = line
+            state[MAPS] = row
+            state[USED] = 0
+            state[STATUS] = NO_MAP
             if c == 123:
                 i = scan_map(text, words, i, ends[line] if one_line else end, json, stack, keys, spans_out, state)
             i = ends[line_at(ends, line, i)] if state[STATUS] > UNUSUAL else i
-            maps_out[1, row], maps_out[2, row], maps_out[4, row] = i, state[STATUS], line_at(ends, line, i - 1)
+            maps_out[1, row] = i
+            maps_out[2, row] = state[STATUS]
+            maps_out[4, row] = line_at(ends, line, i - 1)
             for number in range(state[KNOWN]):
                 if not state[USED] >> number & 1:
                     spans_out[number, row, 0] = spans_out[number, row, 1] = -1
-            row, used = row + 1, used | state[USED]
-    state[OFFSET], state[MAPS], state[LINE] = i, row, line
+            row = row + 1
+            used = used | state[USED]
+    state[OFFSET] = i
+    state[MAPS] = row
+    state[LINE] = line
     return used
 
 
@@ -293,7 +328,8 @@ def line_at(ends: Array, line: int, i: int) -> int:
 @kernel
 def integer_at(text: Array, start: int, end: int) -> tuple[bool, int]:
     """Whether the bytes are a JSON integer that is closer to 0 than 9e18, so that it fits in 64 bits, and its value."""
-    first, number = start + int(text[start] == 45), 0
+    first = start + int(text[start] == 45)
+    number = 0
     if first >= end or end - first > (18 if text[first] == 57 else 19) or (text[first] == 48 and end - start > 1):
         return False, 0
     for i in range(first, end):
@@ -322,7 +358,8 @@ def write_fraction(text: Array, start: int, end: int, may_be_whole: bool, out: A
         point += 1
     if point + 1 >= end or point == first or text[first] == 45 or not integer(text, first, point):
         return -1
-    zeros, stop = 0, point
+    zeros = 0
+    stop = point
     for i in range(point + 1, end):
         if text[i] < 48 or text[i] > 57:
             return -1
@@ -384,10 +421,12 @@ def write_escaped(text: Array, start: int, end: int, json: int, is_key: bool, ou
         escaped = int(text[i + 1]) if c == 92 and i + 1 < end else 0
         if c >= 32 and c != 92:
             out[o & UNSIGNED] = c
-            i, o = i + 1, o + 1
+            i = i + 1
+            o = o + 1
         elif escaped == 47 and json:
             out[o] = 47
-            i, o = i + 2, o + 1
+            i = i + 2
+            o = o + 1
         elif escaped in (34, 92, 98, 102, 110, 114, 116) and not is_key:
             i, o = i + 2, write(text, i, i + 2, out, o)
         else:
@@ -438,7 +477,9 @@ def write(text: Array, start: int, end: int, out: Array, o: int) -> int:
 def word(text: Array, start: int, end: int, json: int) -> int:
     """1 for nil (null), 2 for true, 3 for false, else 0."""
     n = end - start
-    a, b, c = text[start], text[start + 1 if n > 1 else start], text[end - 1]
+    a = text[start]
+    b = text[start + 1 if n > 1 else start]
+    c = text[end - 1]
     if n == 3 and not json and a == 110 and b == 105 and c == 108:
         return 1
     if n == 4 and text[start + 2] == 108 and json and a == 110 and b == 117 and c == 108:
@@ -492,7 +533,10 @@ def write_atom(text: Array, start: int, end: int, json: int, out: Array, o: int)
         return write_unescaped(text, start, end, out, o)
     which = word(text, start, end, json)
     if which == 1:
-        out[o], out[o + 1], out[o + 2], out[o + 3] = 110, 117, 108, 108
+        out[o] = 110
+        out[o + 1] = 117
+        out[o + 2] = 108
+        out[o + 3] = 108
         return o + 4
     return write(text, start, end, out, o) if which > 0 or integer(text, start, end) else -1
 
@@ -515,7 +559,9 @@ def sort_members(out: Array, o: int, marks: Array, first: int, last: int, by_key
 
     It is a Shell sort, which uses the space after `o`.
     """
-    begin, gap, is_sorted = marks[first, 0], last - first, True
+    begin = marks[first, 0]
+    gap = last - first
+    is_sorted = True
     for k in range(first, last):
         marks[k, 1] = marks[k + 1, 0] - 1 if k + 1 < last else o
         if is_sorted and k > first:
@@ -525,7 +571,9 @@ def sort_members(out: Array, o: int, marks: Array, first: int, last: int, by_key
     while gap > 1:
         gap = max(1, gap * 5 // 11)
         for k in range(first + gap, last):
-            start, end, at = marks[k, 0], marks[k, 1], k
+            start = marks[k, 0]
+            end = marks[k, 1]
+            at = k
             while at - gap >= first:
                 order = compare(out, marks[at - gap, 0], marks[at - gap, 1], start, end, by_key)
                 if order == 0 and by_key:
@@ -533,7 +581,8 @@ def sort_members(out: Array, o: int, marks: Array, first: int, last: int, by_key
                 if order <= 0:
                     break
                 marks[at, 0], marks[at, 1], at = marks[at - gap, 0], marks[at - gap, 1], at - gap
-            marks[at, 0], marks[at, 1] = start, end
+            marks[at, 0] = start
+            marks[at, 1] = end
     at = o
     for k in range(first, last):
         at = write(out, marks[k, 0], marks[k, 1], out, at) + 1
@@ -551,8 +600,14 @@ def write_value(
     Vectors of plain atoms may be sloppy about brackets and separators. Anything richer must be well-formed.
     `inside` is the innermost open bracket, `first` its first row of `marks`, and `stack` holds those of the others.
     """
-    i, depth, inside, first, marked, comma = start, 0, VECTOR, 0, 0, False
-    sloppy, rich = json == JSON, False
+    i = start
+    depth = 0
+    inside = VECTOR
+    first = 0
+    marked = 0
+    comma = False
+    sloppy = json == JSON
+    rich = False
     while True:
         i = skip_blank(text, i, end, json)
         if i >= end:
@@ -564,13 +619,19 @@ def write_value(
             if marked - first > 1 and not sort_members(out, o, marks, first, marked, int(inside == KEY_NEXT)):
                 return -1
             out[o] = 125 if inside == KEY_NEXT else 93
-            o, i, comma, depth, marked = o + 1, i + 1, True, depth - 1, first
+            o = o + 1
+            i = i + 1
+            comma = True
+            depth = depth - 1
+            marked = first
             sloppy |= stack[depth] & 255 != c
-            inside, first = stack[depth] >> 8 & 3, stack[depth] >> 10
+            inside = stack[depth] >> 8 & 3
+            first = stack[depth] >> 10
             continue
         if comma:
             out[o] = 58 if inside == VALUE_NEXT else 44
-            o, sloppy = o + 1, sloppy or depth == 0
+            o = o + 1
+            sloppy = sloppy or depth == 0
         is_key = inside == KEY_NEXT
         if is_key or inside == SET:
             marks[marked, 0] = o
@@ -582,11 +643,17 @@ def write_value(
                 return -1
             stack[depth] = first << 10 | inside << 8 | (125 if is_set else 41 if c == 40 else c + 2)
             out[o] = 123 if c == 123 else 91
-            inside, first = (SET if is_set else KEY_NEXT if c == 123 else VECTOR), marked
-            o, i, comma, depth, rich = o + 1, i + 1 + is_set, False, depth + 1, rich or inside != VECTOR
+            inside = SET if is_set else KEY_NEXT if c == 123 else VECTOR
+            first = marked
+            o = o + 1
+            i = i + 1 + is_set
+            comma = False
+            depth = depth + 1
+            rich = rich or inside != VECTOR
             continue
         if c == 35 and not json:
-            i, rich = after_string_tag(text, i, end), True
+            i = after_string_tag(text, i, end)
+            rich = True
             c = int(text[i])
         stop = skip_string(text, i, end) if c == 34 else skip_atom(text, i, end, json)
         if stop < 0:
@@ -604,7 +671,9 @@ def write_value(
                 written = write(text, i, stop, out, o)
         if written < 0 or (is_key and out[o] != 34):
             return -1
-        o, i, comma = written, stop, True
+        o = written
+        i = stop
+        comma = True
 
 
 @kernel
@@ -634,17 +703,21 @@ def canonical(
     ends_out: int64, shape (n,): where the k-th TEXT ends in `bytes_out`.
     marks: int64, shape (m, 2): scratch space, with a row for each byte of the longest value.
     """
-    o, texts = 0, 0
+    o = 0
+    texts = 0
     for row in range(len(spans)):
-        start, end = spans[row, 0], spans[row, 1]
-        kind_out[row], number_out[row] = NULL, 0
+        start = spans[row, 0]
+        end = spans[row, 1]
+        kind_out[row] = NULL
+        number_out[row] = 0
         if start < 0:
             continue
         written = -1 if json else write_keyword(text, start, end, bytes_out, o)
         if written < 0:
             is_integer, number = integer_at(text, start, end)
             if as_numbers and is_integer:
-                kind_out[row], number_out[row] = INTEGER, number
+                kind_out[row] = INTEGER
+                number_out[row] = number
                 continue
             if word(text, start, end, json) == 1:
                 continue
@@ -664,7 +737,8 @@ def elements(text: Array, start: int, end: int, json: int, out: Array, at: int, 
     """
     if text[start] != 91 and (json or text[start] != 40):
         return -1
-    i, count = start + 1, 0
+    i = start + 1
+    count = 0
     while True:
         i = skip_blank(text, i, end, json)
         if i >= end - 1:
@@ -676,7 +750,8 @@ def elements(text: Array, start: int, end: int, json: int, out: Array, at: int, 
             return -1
         out[at + count, 0] = i
         out[at + count, 1] = stop
-        i, count = stop, count + 1
+        i = stop
+        count = count + 1
 
 
 @kernel
@@ -686,7 +761,8 @@ def members(text: Array, json: int, spans: Array, count_out: Array, parts_out: A
     spans: int64, shape (n, 2). count_out: shape (n,). parts_out: shape (3 * n, 2): the elements' spans, or -1.
     """
     for row in range(len(spans)):
-        start, end = spans[row, 0], spans[row, 1]
+        start = spans[row, 0]
+        end = spans[row, 1]
         count_out[row] = elements(text, start, end, json, parts_out, 3 * row, 3, stack) if start >= 0 else -1
         for k in range(max(count_out[row], 0), 3):
             parts_out[3 * row + k, 0] = parts_out[3 * row + k, 1] = -1
@@ -699,7 +775,8 @@ def first_forms(text: Array, json: int, spans: Array, end_out: Array, stack: Arr
     spans: int64, shape (n, 2), with -1 for missing values. end_out: shape (n,).
     """
     for row in range(len(spans)):
-        start, end = spans[row, 0], spans[row, 1]
+        start = spans[row, 0]
+        end = spans[row, 1]
         stop = skip_form(text, start, end, json, stack) if start >= 0 else -1
         end_out[row] = stop if stop > 0 else end
 
@@ -716,11 +793,13 @@ def micro_operations(text: Array, json: int, spans: Array, count_out: Array, par
     """
     total = 0
     for row in range(len(spans)):
-        start, end = spans[row, 0], spans[row, 1]
+        start = spans[row, 0]
+        end = spans[row, 1]
         count_out[row] = -1
         if start < 0 or (text[start] != 91 and (json or text[start] != 40)):
             continue
-        i, count = start + 1, 0
+        i = start + 1
+        count = 0
         while count >= 0:
             i = skip_blank(text, i, end, json)
             if i >= end - 1:
@@ -733,7 +812,8 @@ def micro_operations(text: Array, json: int, spans: Array, count_out: Array, par
             named = parts >= 2 and text[parts_out[at, 0]] == (34 if json else 58)
             if parts == 2:
                 parts_out[at + 2, 0] = parts_out[at + 2, 1] = -1
-            i, count = stop, (count + 1 if named else -1)
+            i = stop
+            count = count + 1 if named else -1
         if count >= 0:
             count_out[row] = count
             total += count

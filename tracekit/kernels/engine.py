@@ -62,7 +62,8 @@ class Kernels:
     """The kernels of one file, for one task. A compiled call costs at least 20 µs, so use it only for whole loops."""
 
     def __init__(self, file: ModuleType, work: int) -> None:
-        self._file, self._work = file, work
+        self._file = file
+        self._work = work
 
     def __getattr__(self, name: str) -> Any:
         member = getattr(self._file, name)

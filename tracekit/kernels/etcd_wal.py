@@ -39,12 +39,17 @@ def varint(data: bytes, at: int, end: int) -> tuple[int, int]:
 @kernel
 def message(data: bytes, at: int, end: int) -> tuple[bool, int, int, int, int, int]:
     """Parses a protobuf message into its validity, its numeric fields 1 to 3, and the span of its bytes field."""
-    first, second, third, start, stop = 0, 0, 0, 0, 0
+    first = 0
+    second = 0
+    third = 0
+    start = 0
+    stop = 0
     while at < end:
         tag = data[at]
         value, at = varint(data, at + 1, end)
         if tag & 7 == 2 and 0 <= value <= end - at:
-            start, stop = at, at + value
+            start = at
+            stop = at + value
             at = stop
         elif tag == 8:
             first = value
@@ -72,7 +77,9 @@ def decode(data: bytes, table: Array, out: Array) -> tuple[int, int, int]:
 
     table: int64, shape (256,). out: int64, shape (len(data) // SMALLEST_FRAME, 4).
     """
-    count, at, checksum = 0, 0, 0
+    count = 0
+    at = 0
+    checksum = 0
     while at + SMALLEST_FRAME <= len(data):
         size = 0
         for i in range(7):
@@ -83,35 +90,51 @@ def decode(data: bytes, table: Array, out: Array) -> tuple[int, int, int]:
         computed = stated & 0xFFFFFFFF if count == 0 else crc(data, start, stop, checksum, table)
         valid, first, second, third, start, stop = message(data, start, stop)
         if kind == ENTRY:
-            term, index, value = second, third, crc(data, start, stop, first & 255, table)
+            term = second
+            index = third
+            value = crc(data, start, stop, first & 255, table)
         elif kind == STATE:
-            term, index, value = first, third, second
+            term = first
+            index = third
+            value = second
         elif kind == SNAPSHOT:
-            term, index, value = second, first, 0
+            term = second
+            index = first
+            value = 0
         else:
-            term, index, value = 0, second, first if kind == METADATA else stated
+            term = 0
+            index = second
+            value = first if kind == METADATA else stated
         in_place = kind == CHECKSUM if count == 0 else kind == METADATA if count == 1 else min(term, index) >= 0
         if not (framed and valid and in_place and computed == stated):
             break
         if count > 1 and kind not in (ENTRY, STATE, SNAPSHOT):
             break
-        out[count, TYPE], out[count, TERM], out[count, INDEX], out[count, VALUE] = kind, term, index, value
-        count, at, checksum = count + 1, at + 8 + size + (data[at + 7] & 7), computed
+        out[count, TYPE] = kind
+        out[count, TERM] = term
+        out[count, INDEX] = index
+        out[count, VALUE] = value
+        count = count + 1
+        at = at + 8 + size + (data[at + 7] & 7)
+        checksum = computed
     return count, at, checksum
 
 
 @kernel
 def repeated(records: Array, out: Array) -> None:
     """Marks the entries that the log already has. When etcd replaces an entry, it may write earlier ones again."""
-    log, size = np.empty(len(records), np.int64), 0
+    log = np.empty(len(records), np.int64)
+    size = 0
     for i in range(len(records)):
         if records[i, TYPE] != ENTRY:
             continue
         place = records[i, INDEX] - records[log[0], INDEX] if size else 0
         if not 0 <= place <= size:
-            place, size = 0, 0
+            place = 0
+            size = 0
         old = log[place]
         if place < size and records[old, TERM] == records[i, TERM] and records[old, VALUE] == records[i, VALUE]:
             out[i] = True
         else:
-            log[place], size = i, place + 1
+            log[place] = i
+            size = place + 1

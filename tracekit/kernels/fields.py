@@ -49,16 +49,24 @@ def json_fields(text: bytes, out: Array, stack: Array) -> int:
 
     out: int64, shape (4, len(text)). stack: int64, shape (len(text),).
     """
-    count, depth, at, owner, key, wanted, in_object = 0, 0, 0, -1, 0, VALUE, False
+    count = 0
+    depth = 0
+    at = 0
+    owner = -1
+    key = 0
+    wanted = VALUE
+    in_object = False
     while at < len(text):
-        c, after = text[at], at + 1
+        c = text[at]
+        after = at + 1
         if c == 58 and wanted == COLON:
             wanted = VALUE
         elif c == 44 and wanted == COMMA and depth:
             wanted = NAME if in_object else VALUE
         elif c == 34 and wanted == NAME:
             after = token_end(text, at)
-            key, wanted = name_hash(text, at + 1, after - 1), COLON
+            key = name_hash(text, at + 1, after - 1)
+            wanted = COLON
         elif c == 125 or c == 93:
             if not depth or in_object != (c == 125) or (in_object and wanted in (VALUE, COLON)):
                 return -1
@@ -69,13 +77,17 @@ def json_fields(text: bytes, out: Array, stack: Array) -> int:
         elif c > 32:
             if wanted != VALUE or c == 44:
                 return -1
-            out[OWNER, count], out[KEY, count], out[START, count] = owner, key, at
+            out[OWNER, count] = owner
+            out[KEY, count] = key
+            out[START, count] = at
             if c == 123 or c == 91:
-                stack[depth], in_object = count, c == 123
+                stack[depth] = count
+                in_object = c == 123
                 depth += 1
                 owner, wanted = (count, NAME) if in_object else (owner, VALUE)
             else:
-                after, wanted = token_end(text, at), COMMA
+                after = token_end(text, at)
+                wanted = COMMA
                 out[STOP, count] = after
             count += 1
         at = after
@@ -114,6 +126,9 @@ def protobuf_fields(data: bytes, starts: Array, stops: Array, out: Array) -> int
                 value, at = varint(data, at)
                 if tag & 2:
                     value, at = at, at + value
-            out[OWNER, count], out[KEY, count], out[START, count], out[STOP, count] = owner, tag >> 3, value, at
+            out[OWNER, count] = owner
+            out[KEY, count] = tag >> 3
+            out[START, count] = value
+            out[STOP, count] = at
             count += 1
     return count

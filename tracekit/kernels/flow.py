@@ -72,7 +72,9 @@ def blocking_flow(
     for root in range(len(level_out)):
         if supply_out[root] <= 0 or level_out[root] != 0:
             continue
-        v, depth, sent = root, 0, 0
+        v = root
+        depth = 0
+        sent = 0
         limit[0] = supply_out[root]
         while True:
             steps -= 1
@@ -92,7 +94,8 @@ def blocking_flow(
                 room_out[twin[arc]] += sent - sent_before[depth]
                 v = heads[twin[arc]]
             elif room_out[arc] > 0 and level_out[heads[arc]] == level_out[v] + 1:
-                path[depth], sent_before[depth] = arc, sent
+                path[depth] = arc
+                sent_before[depth] = sent
                 limit[depth + 1] = min(limit[depth], sent + room_out[arc])
                 depth += 1
                 v = heads[arc]

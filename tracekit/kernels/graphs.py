@@ -76,7 +76,8 @@ def mark_implied(
     position = np.full(len(first), -1, np.int32)
     for i in range(len(members)):
         position[members[i]] = i
-    latest, latest_for = np.zeros(chains, np.int32), np.full(chains, -1, np.int32)
+    latest = np.zeros(chains, np.int32)
+    latest_for = np.full(chains, -1, np.int32)
     for i in range(len(members)):
         for e in range(first[members[i]], first[members[i] + 1]):
             start = position[tail[incoming[e]]]
@@ -85,25 +86,31 @@ def mark_implied(
             if latest_for[chain[start]] == chain[i] and start <= latest[chain[start]]:
                 needed_out[incoming[e]] = False
             else:
-                latest[chain[start]], latest_for[chain[start]] = start, chain[i]
+                latest[chain[start]] = start
+                latest_for[chain[start]] = chain[i]
 
 
 @kernel
 def components(first: Narrow, head: Narrow, component_out: Narrow) -> None:
     """Numbers the strongly connected components from 0, sinks first (Tarjan 1972, without recursion). O(n + e)."""
     n = len(component_out)
-    number, low, cursor = np.full(n, -1, np.int64), np.zeros(n, np.int64), first.copy()
-    calls, stack = np.empty(n, np.int64), np.empty(n, np.int64)
+    number = np.full(n, -1, np.int64)
+    low = np.zeros(n, np.int64)
+    cursor = first.copy()
+    calls = np.empty(n, np.int64)
+    stack = np.empty(n, np.int64)
     component_out[:] = -1
     visited = height = finished = 0
     for root in range(n):
-        calls[0], depth = root, int(number[root] < 0)
+        calls[0] = root
+        depth = int(number[root] < 0)
         while depth > 0:
             node = calls[depth - 1]
             if number[node] < 0:
                 number[node] = low[node] = visited
                 stack[height] = node
-                visited, height = visited + 1, height + 1
+                visited = visited + 1
+                height = height + 1
             if cursor[node] == first[node + 1]:
                 depth -= 1
                 if low[node] == number[node]:
@@ -131,13 +138,17 @@ def reachability(
 
     order: a topological order. source, target: positions in it, sorted by source.
     """
-    bits, bit = np.zeros(len(order), np.int64), np.zeros(len(source), np.int64)
+    bits = np.zeros(len(order), np.int64)
+    bit = np.zeros(len(source), np.int64)
     begin = steps = 0
     while begin < len(source) and steps < limit:
-        end, used, last = begin, 0, source[begin]
+        end = begin
+        used = 0
+        last = source[begin]
         while end < len(source) and source[end] <= last and (used < BITS or source[end] == source[end - 1]):
             used += int(end == begin or source[end] != source[end - 1])
-            bit[end], last = 1 << (used - 1), max(last, target[end])
+            bit[end] = 1 << (used - 1)
+            last = max(last, target[end])
             end += 1
         for place in range(source[begin], last + 1):
             bits[order[place]] = 0
@@ -165,31 +176,43 @@ def shortest_paths(
     Path k is ``edges_out[ends_out[k - 1]:ends_out[k]]``, from the target backward. Returns the number of pairs done
     and the steps taken. It stops after about `limit` steps, or if another path might not fit. O(n + e) per pair.
     """
-    n, size = len(first) - 1, len(head) + 2
-    seen, by, parent = np.full(n, -1, np.int64), np.empty(n, np.int64), np.empty(n, np.int64)
+    n = len(first) - 1
+    size = len(head) + 2
+    seen = np.full(n, -1, np.int64)
+    by = np.empty(n, np.int64)
+    parent = np.empty(n, np.int64)
     queue = np.empty((2 * size, 3), np.int32)  # This is a deque. Edges that do not count go to the front.
     steps = used = 0
     for pair in range(len(pairs)):
         if steps > limit or used + n > len(edges_out):
             return pair, steps
-        source, target = pairs[pair, 0], pairs[pair, 1]
-        queue[size, 0], front, back = source, size, size + 1
+        source = pairs[pair, 0]
+        target = pairs[pair, 1]
+        queue[size, 0] = source
+        front = size
+        back = size + 1
         while front < back and seen[target] != pair:
             node = queue[front, 0]
             front += 1
             if seen[node] == pair:
                 continue
-            seen[node], by[node], parent[node] = pair, queue[front - 1, 1], queue[front - 1, 2]
+            seen[node] = pair
+            by[node] = queue[front - 1, 1]
+            parent[node] = queue[front - 1, 2]
             steps += 1 + first[node + 1] - first[node]
             for edge in range(first[node], first[node + 1]):
                 if counts[edge]:
-                    slot, back = back, back + 1
+                    slot = back
+                    back = back + 1
                 else:
                     slot = front = front - 1
-                queue[slot, 0], queue[slot, 1], queue[slot, 2] = head[edge], edge, node
+                queue[slot, 0] = head[edge]
+                queue[slot, 1] = edge
+                queue[slot, 2] = node
         node = target if seen[target] == pair else source
         while node != source:
-            edges_out[used], node = by[node], parent[node]
+            edges_out[used] = by[node]
+            node = parent[node]
             used += 1
         ends_out[pair] = used
     return len(pairs), steps

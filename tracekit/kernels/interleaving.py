@@ -35,8 +35,9 @@ KIND, KEY, VALUE, SOURCE = range(4)
 COUNT, DEPTH, STEPS, STATES, LONGEST, PHASE = range(6)
 PROGRESS = 6
 
-ADVANCE, CHOOSE = 0, 1
-"""The phases: take every step that needs no choice; go back to the last branch and make the next choice there."""
+# The phases: take every step that needs no choice; go back to the last branch and make the next choice there.
+ADVANCE = 0
+CHOOSE = 1
 
 LEFT, FOUND, EXCLUDED, FULL = range(4)
 """How a run ended: out of steps; with a complete order; with every order ruled out; out of space for states."""
@@ -48,7 +49,8 @@ TRIED = 16
 @kernel
 def fits(u: int, steps: Array, current: Array) -> bool:
     """Whether a read can happen now."""
-    kind, now = steps[u, KIND], current[steps[u, KEY]]
+    kind = steps[u, KIND]
+    now = current[steps[u, KEY]]
     if kind == READ:
         return bool(now == steps[u, SOURCE])
     if kind == FREE:
@@ -84,7 +86,8 @@ def take_reads(
 ) -> int:  # fmt: skip
     """Takes reads that fit until none is left. Returns the new length of the order."""
     k = len(cursor)
-    quiet, c = 0, 0
+    quiet = 0
+    c = 0
     while quiet < k:
         before = count
         while cursor[c] < starts[c + 1]:
@@ -248,16 +251,20 @@ def run(
     end = progress[STEPS] + limit
     while progress[STEPS] < end:
         progress[STEPS] += 1
-        count, depth = progress[COUNT], progress[DEPTH]
+        count = progress[COUNT]
+        depth = progress[DEPTH]
         if progress[PHASE] == ADVANCE:
             count = take_reads(starts, nodes, steps, heads, edges, cursor, current, pending, order, count)
             progress[COUNT] = count
-            safe, above, looked = False, -1, 0
+            safe = False
+            above = -1
+            looked = 0
             while not safe and looked < TRIED:
                 u = next_write(starts, nodes, steps, heads, edges, cursor, current, pending, rank, above)
                 if u < 0:
                     break
-                above, looked = rank[u], looked + 1
+                above = rank[u]
+                looked = looked + 1
                 if is_open_key[steps[u, KEY]]:
                     continue
                 put(u, nodes, steps, cursor, current, hidden, order, count)

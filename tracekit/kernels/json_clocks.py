@@ -41,7 +41,8 @@ def name_number(text: Array, start: int, end: int, hashed: int, table: Array, na
     if known == len(names_out):
         return -1
     table[place] = known + 1
-    names_out[known, 0], names_out[known, 1] = start, end
+    names_out[known, 0] = start
+    names_out[known, 1] = end
     return known
 
 
@@ -67,10 +68,12 @@ def json_clocks(
     end_out: int64, shape (n,): the number of entries up to and including each clock.
     bad_out: bool, shape (n,): true if a clock is not an object of numbers or is written unusually. It gets no entries.
     """
-    known, count = 0, 0
+    known = 0
+    count = 0
     for row in range(len(spans)):
         first = count
-        i, end = int(spans[row, 0]), int(spans[row, 1])
+        i = int(spans[row, 0])
+        end = int(spans[row, 1])
         i = blank(text, i, end)
         good = i < end and text[i] == 123
         i = blank(text, i + 1, end)
@@ -81,7 +84,8 @@ def json_clocks(
             i = i + 1 if escaped else i
             start = i + 1
             good = i < end and text[i] == 34
-            i, hashed = start, 5381
+            i = start
+            hashed = 5381
             while i < end and text[i & UNSIGNED] != 34 and text[i & UNSIGNED] != 92:
                 hashed = (hashed * 131 + int(text[i & UNSIGNED])) & 0xFFFFFFF
                 i += 1
@@ -91,7 +95,8 @@ def json_clocks(
             i = blank(text, i + 1, end)
             good = good and i < end and text[i] == 58
             i = blank(text, i + 1, end)
-            digits, value = i, 0
+            digits = i
+            value = 0
             limit = min(end, i + (18 if i < end and text[i] == 57 else 19))  # so that it fits in 64 bits
             while i < limit and 48 <= text[i & UNSIGNED] <= 57:
                 value = value * 10 + (int(text[i & UNSIGNED]) - 48)

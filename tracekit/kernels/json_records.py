@@ -12,8 +12,9 @@ DEPTH, OBJECTS, KEY, ARRAY, PLACE, LINE = range(6)
 """The entries of `state` between blocks: open brackets; how many of them are braces; whether the last string was the
 key; the depth of the array of records (0 if none is open); the offset at which to resume; and its line, from 1.
 """
-DOCUMENT, TORN = 0, -1
-"""Markers in place of a record count: a document ends here; a line ends in the middle of a document."""
+# Markers in place of a record count: a document ends here; a line ends in the middle of a document.
+DOCUMENT = 0
+TORN = -1
 
 
 @kernel
@@ -42,7 +43,9 @@ def is_key(text: Array, start: int, end: int, key: Array) -> int:
 @kernel
 def add_run(runs_out: Array, runs: int, start: int, end: int, records: int) -> int:
     """Appends a run, and returns the new number of runs."""
-    runs_out[runs, 0], runs_out[runs, 1], runs_out[runs, 2] = start, end, records
+    runs_out[runs, 0] = start
+    runs_out[runs, 1] = end
+    runs_out[runs, 2] = records
     return runs + 1
 
 
@@ -65,11 +68,23 @@ def record_runs(
     runs_out: int64, shape (m, 3): start, end and number of records. It must have space for all runs.
     line_out: int64: the line of each record. It must have space for all records.
     """
-    depth, objects, was_key, array = int(state[DEPTH]), int(state[OBJECTS]), int(state[KEY]), int(state[ARRAY])
-    i, line, end = int(state[PLACE]), int(state[LINE]), len(text)
-    start, first_line, around = -1, 0, 0  # The open record's offset, line and enclosing depth.
-    run, last, held = -1, -1, 0  # The current run's start, end and number of records.
-    runs, records = 0, 0
+    depth = int(state[DEPTH])
+    objects = int(state[OBJECTS])
+    was_key = int(state[KEY])
+    array = int(state[ARRAY])
+    i = int(state[PLACE])
+    line = int(state[LINE])
+    end = len(text)
+    # The open record's offset, line and enclosing depth.
+    start = -1
+    first_line = 0
+    around = 0
+    # The current run's start, end and number of records.
+    run = -1
+    last = -1
+    held = 0
+    runs = 0
+    records = 0
     while i < end:
         c = int(text[i])
         if c == 34:
@@ -80,7 +95,8 @@ def record_runs(
                 was_key = is_key(text, i + 1, close, key) if start < 0 and len(key) else 0
                 i = close + 1
                 continue
-            i, c = close, 10
+            i = close
+            c = 10
             depth = max(depth, 1)
         i += 1
         if c == 10:
@@ -92,7 +108,9 @@ def record_runs(
                 start = -1
         elif c == 123 or c == 91:
             if start < 0 and c == 123 and (depth == array if array else len(key) == 0 and depth > 0 and objects == 0):
-                start, first_line, around = i - 1, line, depth
+                start = i - 1
+                first_line = line
+                around = depth
                 run = run if held else start
             elif start < 0 and c == 91 and was_key and not array:
                 array = depth + 1
@@ -105,12 +123,17 @@ def record_runs(
             if start >= 0:
                 if depth == around:
                     line_out[records] = first_line
-                    records, held, last, start = records + 1, held + 1, i, -1
+                    records = records + 1
+                    held = held + 1
+                    last = i
+                    start = -1
                     if last - run >= longest:
-                        runs, held = add_run(runs_out, runs, run, last, held), 0
+                        runs = add_run(runs_out, runs, run, last, held)
+                        held = 0
                 continue
             if c == 93:
-                runs, held = add_run(runs_out, runs, run, last, held) if held else runs, 0
+                runs = add_run(runs_out, runs, run, last, held) if held else runs
+                held = 0
                 array = 0 if depth < array else array
             if depth == 0:
                 objects = array = 0
@@ -119,8 +142,15 @@ def record_runs(
             was_key = 0
     runs = add_run(runs_out, runs, run, last, held) if held else runs
     if start >= 0:
-        i, line, depth, objects, was_key = start, first_line, around, 0, 0
-    state[DEPTH], state[OBJECTS], state[KEY], state[ARRAY], state[PLACE], state[LINE] = (
-        depth, objects, was_key, array, i, line
-    )  # fmt: skip
+        i = start
+        line = first_line
+        depth = around
+        objects = 0
+        was_key = 0
+    state[DEPTH] = depth
+    state[OBJECTS] = objects
+    state[KEY] = was_key
+    state[ARRAY] = array
+    state[PLACE] = i
+    state[LINE] = line
     return runs

@@ -65,13 +65,16 @@ def string_end(text: Array, i: int, end: int) -> int:
 @kernel
 def digits(text: Array, i: int, end: int) -> tuple[int, int]:
     """The offset after the digits at `i`, and their value, which is -1 if it is 2^63 or more."""
-    number, safe = 0, min(end, i + 18)
+    number = 0
+    safe = min(end, i + 18)
     while i < safe and 48 <= text[i & UNSIGNED] <= 57:
-        number, i = number * 10 + (int(text[i & UNSIGNED]) - 48), i + 1
+        number = number * 10 + (int(text[i & UNSIGNED]) - 48)
+        i = i + 1
     while i < end and 48 <= text[i] <= 57:
         digit = int(text[i]) - 48
         fits = 0 <= number < 922337203685477580 or (number == 922337203685477580 and digit < 8)
-        number, i = (number * 10 + digit if fits else -1), i + 1
+        number = number * 10 + digit if fits else -1
+        i = i + 1
     return i, number
 
 
@@ -82,7 +85,8 @@ def number_at(text: Array, i: int, end: int) -> tuple[int, int, int]:
     first = i + negative
     point, number = digits(text, first, end)
     good = point - first == 1 or (point > first and byte(text, first, end) != 48)
-    i, exponent = point, 0
+    i = point
+    exponent = 0
     if byte(text, i, end) == 46:
         i = digits(text, point + 1, end)[0]
         good &= i > point + 1
@@ -110,7 +114,8 @@ def scalar_at(text: Array, i: int, end: int) -> tuple[int, int, int]:
         return stop, (STRING if stop >= 0 else REFUSED), 0
     if c < 97:
         return number_at(text, i, end)
-    size, word = 4 + int(c == 102), 0
+    size = 4 + int(c == 102)
+    word = 0
     for at in range(i, i + size):
         word = word << 8 | byte(text, at, end)
     kind = NULL if word == 0x6E756C6C else BOOL if word == 0x74727565 or word == 0x66616C7365 else REFUSED
@@ -129,10 +134,13 @@ def nested_end(text: Array, i: int, end: int, stack: Array) -> int:
     """The offset after the list or object at `i`, or -1. stack: int64, shape (MAX_DEPTH,): scratch space."""
     depth = 0
     while i >= 0 and depth < MAX_DEPTH:
-        c, is_first = byte(text, i, end), False
+        c = byte(text, i, end)
+        is_first = False
         if c == 91 or c == 123:
             stack[depth] = c + 2
-            i, depth, is_first = i + 1, depth + 1, True
+            i = i + 1
+            depth = depth + 1
+            is_first = True
         else:
             i, kind, _ = scalar_at(text, i, end)
             if kind == REFUSED:
@@ -141,7 +149,9 @@ def nested_end(text: Array, i: int, end: int, stack: Array) -> int:
         while byte(text, i, end) == stack[depth - 1]:
             if depth == 1:
                 return i + 1
-            i, depth, is_first = blank(text, i + 1, end), depth - 1, False
+            i = blank(text, i + 1, end)
+            depth = depth - 1
+            is_first = False
         if not is_first:
             if byte(text, i, end) != 44:
                 return -1
@@ -183,12 +193,16 @@ def members(
     kind_out: int8, shape (k, n), ABSENT on entry.
     cells_out: int64, shape (k, n, 3): the start, end and number of each value that is not ABSENT.
     """
-    known, most = 0, len(kind_out)
+    known = 0
+    most = len(kind_out)
     for row in range(len(spans)):
-        end, key = spans[row, 1], most
-        i, good_out[row] = spans[row, 0], False
+        end = spans[row, 1]
+        key = most
+        i = spans[row, 0]
+        good_out[row] = False
         while True:
-            previous, start = key, after_expected_key(text, words, i, end, keys, key)
+            previous = key
+            start = after_expected_key(text, words, i, end, keys, key)
             if start >= 0:
                 key = keys[previous, NEXT]
             else:
@@ -207,14 +221,20 @@ def members(
                 if key == most:
                     return -1
                 if key == known:
-                    keys[key, 0], keys[key, 1], known = first, stop, known + 1
-                keys[previous, NEXT], keys[previous, GAP], keys[previous, GAP_SIZE] = key, i, start - i
+                    keys[key, 0] = first
+                    keys[key, 1] = stop
+                    known = known + 1
+                keys[previous, NEXT] = key
+                keys[previous, GAP] = i
+                keys[previous, GAP_SIZE] = start - i
             start = blank(text, start, end)
             i, kind, number = value_at(text, start, end, stack)
             if kind == REFUSED or kind_out[key, row] != ABSENT:
                 break
             kind_out[key, row] = kind
-            cells_out[key, row, 0], cells_out[key, row, 1], cells_out[key, row, 2] = start, i, number
+            cells_out[key, row, 0] = start
+            cells_out[key, row, 1] = i
+            cells_out[key, row, 2] = number
     return known
 
 
@@ -232,13 +252,17 @@ def elements(
     """
     total = 0
     for row in range(len(spans)):
-        end, first = spans[row, 1] - listed, total
+        end = spans[row, 1] - listed
+        first = total
         start = blank(text, spans[row, 0] + listed, end)
         while start < end or (not listed and total == first):
             i, kind, number = value_at(text, start, end, stack)
             after = blank(text, i, end) if kind != REFUSED else end
             kind_out[total] = kind if listed or after == end else REFUSED
-            cells_out[total, 0], cells_out[total, 1], cells_out[total, 2] = start, i, number
-            start, total = (blank(text, after + 1, end) if listed else end), total + 1
+            cells_out[total, 0] = start
+            cells_out[total, 1] = i
+            cells_out[total, 2] = number
+            start = blank(text, after + 1, end) if listed else end
+            total = total + 1
         count_out[row] = total - first
     return total

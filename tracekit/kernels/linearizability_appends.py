@@ -57,14 +57,16 @@ def next_append(
 
     It is the oldest that fits. Among concurrent ones it is the longest, and then the one that ends first.
     """
-    low, high = limits[APPEND], limits[CRASHED_APPEND]
+    low = limits[APPEND]
+    high = limits[CRASHED_APPEND]
     while low < high:
         middle = (low + high) // 2
         if chains[REACH, middle] < since:
             low = middle + 1
         else:
             high = middle
-    best, until = -1, calls[END, read]
+    best = -1
+    until = calls[END, read]
     for append in range(low, limits[CRASHED_APPEND]):
         if calls[START, append] > until:
             break
@@ -72,7 +74,8 @@ def next_append(
         if calls[END, append] >= since and continues(calls, chains, text, append, read, length):
             longer = calls[SIZE, append] - calls[SIZE, best]
             if best < 0 or longer > 0 or (longer == 0 and calls[END, append] < calls[END, best]):
-                best, until = append, min(until, calls[END, append])
+                best = append
+                until = min(until, calls[END, append])
     append = limits[READ] - 1
     while best < 0 and append >= limits[CRASHED_APPEND]:
         steps[0] -= 1
@@ -85,7 +88,9 @@ def next_append(
 @kernel
 def joins(calls: Array, chains: Array, text: Text, limits: Array, put: int, read: int, steps: Array) -> bool:
     """Whether a read returned a string of a put's chain. The chain is extended as far as the read shows."""
-    size, tip, since = calls[SIZE, read], chains[TIP, put], chains[SINCE, put]
+    size = calls[SIZE, read]
+    tip = chains[TIP, put]
+    since = chains[SINCE, put]
     if size < calls[SIZE, put] or calls[NIL, read] > calls[NIL, put]:
         return False
     if not same(text, chains[SPELLED, put], calls[OFFSET, read], min(size, chains[LENGTH, tip])):
@@ -102,10 +107,14 @@ def joins(calls: Array, chains: Array, text: Text, limits: Array, put: int, read
                 chains[ROOT, tip] = -1
                 tip = chains[PARENT, tip]
             return False
-        chains[ROOT, append], chains[PARENT, append] = put, tip
+        chains[ROOT, append] = put
+        chains[PARENT, append] = tip
         chains[LENGTH, append] = chains[LENGTH, tip] + calls[SIZE, append]
-        tip, since = append, max(since, calls[START, append])
-    chains[TIP, put], chains[SPELLED, put], chains[SINCE, put] = tip, calls[OFFSET, read], since
+        tip = append
+        since = max(since, calls[START, append])
+    chains[TIP, put] = tip
+    chains[SPELLED, put] = calls[OFFSET, read]
+    chains[SINCE, put] = since
     return True
 
 
@@ -116,29 +125,37 @@ def split_reads(calls: Array, text: Text, bounds: Array, chains: Array) -> None:
     bounds: the first row of each key and kind, and then the number of rows.
     chains: filled with -1.
     """
-    limits, steps = np.zeros(KINDS, np.int64), np.zeros(1, np.int64)
+    limits = np.zeros(KINDS, np.int64)
+    steps = np.zeros(1, np.int64)
     for first in range(0, len(bounds) - 1, KINDS):
         for put in range(bounds[first + PUT], bounds[first + APPEND]):
-            chains[ROOT, put], chains[TIP, put], chains[LENGTH, put] = put, put, calls[SIZE, put]
-            chains[SPELLED, put], chains[SINCE, put] = calls[OFFSET, put], calls[START, put]
+            chains[ROOT, put] = put
+            chains[TIP, put] = put
+            chains[LENGTH, put] = calls[SIZE, put]
+            chains[SPELLED, put] = calls[OFFSET, put]
+            chains[SINCE, put] = calls[START, put]
         for append in range(bounds[first + APPEND], bounds[first + CRASHED_APPEND]):
             chains[REACH, append] = calls[END, append]
             if append > bounds[first + APPEND]:
                 chains[REACH, append] = max(calls[END, append], chains[REACH, append - 1])
         # The puts below limits[PUT] and the crashed appends below limits[READ] began before the read ended.
-        limits[PUT], limits[APPEND] = bounds[first + PUT], bounds[first + APPEND]
-        limits[CRASHED_APPEND], limits[READ] = bounds[first + CRASHED_APPEND], bounds[first + CRASHED_APPEND]
+        limits[PUT] = bounds[first + PUT]
+        limits[APPEND] = bounds[first + APPEND]
+        limits[CRASHED_APPEND] = bounds[first + CRASHED_APPEND]
+        limits[READ] = bounds[first + CRASHED_APPEND]
         steps[0] = STEPS_PER_CALL * (bounds[first + KINDS] - bounds[first])
         for read in range(bounds[first + READ], bounds[first + KINDS]):
             while limits[PUT] < bounds[first + APPEND] and calls[START, limits[PUT]] <= calls[END, read]:
                 limits[PUT] += 1
             while limits[READ] < bounds[first + READ] and calls[START, limits[READ]] <= calls[END, read]:
                 limits[READ] += 1
-            put, overwritten = limits[PUT] - 1, calls[START, bounds[first]]
+            put = limits[PUT] - 1
+            overwritten = calls[START, bounds[first]]
             while put >= bounds[first] and steps[0] > 0:
                 steps[0] -= 1
                 if calls[END, put] >= overwritten and joins(calls, chains, text, limits, put, read, steps):
-                    chains[ROOT, read], chains[LENGTH, read] = put, calls[SIZE, read]
+                    chains[ROOT, read] = put
+                    chains[LENGTH, read] = calls[SIZE, read]
                     break
                 if calls[END, put] < calls[START, read]:
                     overwritten = max(overwritten, calls[START, put])

@@ -98,7 +98,8 @@ def insert(configs: Array, side: int, count: int, words: int) -> bool:
         place = (place + 1) & (size - 1)
     among = find_value(configs, side, configs[side, count, VALUE_OF])
     link = configs[side, among, HEAD]
-    other, scanned = link - 1, 0
+    other = link - 1
+    scanned = 0
     while other >= 0 and scanned < MAX_SCANNED:
         if dominates(configs, side, other, count, words):
             return False
@@ -138,7 +139,8 @@ def rehash(configs: Array, side: int, count: int, words: int) -> int:
 def prune(configs: Array, side: int, count: int, words: int) -> int:
     """Drops the rows that a later one dominates, since `insert` checks only earlier ones. Returns how many remain."""
     for row in range(count):
-        other, scanned = configs[side, configs[side, row, AMONG], HEAD] - 1, 0
+        other = configs[side, configs[side, row, AMONG], HEAD] - 1
+        scanned = 0
         while other > row and scanned < MAX_SCANNED:
             if dominates(configs, side, other, row, words):
                 configs[side, row, VALUE_OF] = -1 - configs[side, row, VALUE_OF]
@@ -181,7 +183,8 @@ def score(configs: Array, side: int, count: int, unanswered: Array, scores_out: 
     """Scores what each configuration has used up or still needs, unlike others. A lower score leaves more options."""
     words = len(unanswered)
     for w in range(words):
-        free_in_some, needed_in_all = 0, -1
+        free_in_some = 0
+        needed_in_all = -1
         for row in range(count):
             free_in_some |= configs[side, row, MASKS + w]
             needed_in_all &= configs[side, row, MASKS + words + w]
@@ -203,7 +206,8 @@ def choose(configs: Array, side: int, count: int, width: int, unanswered: Array)
     histogram = np.zeros(highest + 1, np.int64)
     for row in range(count):
         histogram[scores[row]] += 1
-    limit, room = 0, width
+    limit = 0
+    room = width
     while room >= histogram[limit]:
         room -= histogram[limit]
         limit += 1

@@ -93,7 +93,8 @@ def survive(progress: Array, actions: Array, configs: Array, row: int, completin
     target = 1 - progress[SIDE]
     new = progress[NEXT]
     copy_row(configs, progress[SIDE], row, configs, target, new)
-    word, bit = actions[completing, SLOT] // BITS, 1 << (actions[completing, SLOT] % BITS)
+    word = actions[completing, SLOT] // BITS
+    bit = 1 << (actions[completing, SLOT] % BITS)
     configs[target, new, MASKS + word] &= ~bit
     configs[target, new, MASKS + progress[WORDS] + word] &= ~bit
     if add(progress, configs, target, new):
@@ -114,7 +115,8 @@ def answer(
     hidden: int,
 ) -> None:
     """Satisfies the open observers that fit a value. If the value was hidden, only those that were open then."""
-    side, words = progress[SIDE], progress[WORDS]
+    side = progress[SIDE]
+    words = progress[WORDS]
     observers = mask_at(progress, OBSERVERS)
     waiting = 0
     for w in range(words):
@@ -124,7 +126,8 @@ def answer(
     for position in range(progress[PENDING]):
         op = work[position]
         if actions[op, EFFECT] == STAYS and fits(actions, op, state, transitions):
-            word, bit = actions[op, SLOT] // BITS, 1 << (actions[op, SLOT] % BITS)
+            word = actions[op, SLOT] // BITS
+            bit = 1 << (actions[op, SLOT] % BITS)
             if not hidden or configs[side, row, MASKS + word] & bit:
                 configs[side, row, MASKS + words + word] &= ~bit
                 configs[side, row, MASKS + word] |= bit
@@ -133,10 +136,12 @@ def answer(
 @kernel
 def copy_without(progress: Array, actions: Array, configs: Array, row: int, op: int) -> int:
     """Appends a copy of a configuration in which one operation is no longer free, and returns its row."""
-    side, words = progress[SIDE], progress[WORDS]
+    side = progress[SIDE]
+    words = progress[WORDS]
     new = progress[COUNT]
     copy_row(configs, side, row, configs, side, new)
-    word, bit = actions[op, SLOT] // BITS, 1 << (actions[op, SLOT] % BITS)
+    word = actions[op, SLOT] // BITS
+    bit = 1 << (actions[op, SLOT] % BITS)
     configs[side, new, MASKS + word] &= ~bit
     configs[side, new, MASKS + words + word] &= ~bit
     return int(new)
@@ -147,7 +152,8 @@ def child(
     progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, row: int, op: int, state: int
 ) -> int:
     """Appends the configuration that results when an open operation takes effect, and returns its row."""
-    side, words = progress[SIDE], progress[WORDS]
+    side = progress[SIDE]
+    words = progress[WORDS]
     new = copy_without(progress, actions, configs, row, op)
     configs[side, new, VALUE_OF] = state
     if actions[op, PLAIN]:
@@ -285,7 +291,8 @@ def extend(
         # After a merge, an operation that is free but not needed may have taken effect, so it stands for no other.
         if position >= progress[PENDING] or actions[op, PLAIN] or is_needed(progress, actions, configs, row, op):
             work[stamps + actions[op, SAME]] = progress[STAMP]
-        nth, more = 0, 1
+        nth = 0
+        more = 1
         while more:
             entry = step(actions, op, before, nth, transitions)
             if entry == UNTABLED:
@@ -294,7 +301,8 @@ def extend(
                 return MISSING
             if entry < 0:
                 break
-            state, more = entry >> 1, entry & 1
+            state = entry >> 1
+            more = entry & 1
             nth += 1
             if not has_transitions(progress, actions, work, state, transitions):
                 return MISSING

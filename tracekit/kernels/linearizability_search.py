@@ -99,8 +99,9 @@ PRUNE_FROM = 32
 CANDIDATES = 4
 """A beam is chosen from up to this many times its width in survivors."""
 
-QUEUED, QUEUED_IF_STUCK = 4, 64
-"""A beam extends up to this many times its width in configurations at one completion; more while none survives."""
+# A beam extends up to this many times its width in configurations at one completion; more while none survives.
+QUEUED = 4
+QUEUED_IF_STUCK = 64
 
 
 @kernel
@@ -139,7 +140,8 @@ def take_slot(progress: Array, actions: Array, work: Array, op: int) -> None:
     progress[VACANT] -= 1
     slot = work[progress[SLOTS] + progress[VACANT]]
     actions[op, SLOT] = slot
-    word, bit = slot // BITS, 1 << (slot % BITS)
+    word = slot // BITS
+    bit = 1 << (slot % BITS)
     if actions[op, PLAIN]:
         work[mask_at(progress, PLAIN_WRITES) + word] |= bit
     if actions[op, EFFECT] == STAYS:
@@ -166,7 +168,8 @@ def free_slot(progress: Array, actions: Array, work: Array, op: int) -> None:
     progress[PENDING] -= 1
     work[progress[SLOTS] + progress[VACANT]] = slot
     progress[VACANT] += 1
-    word, bit = slot // BITS, 1 << (slot % BITS)
+    word = slot // BITS
+    bit = 1 << (slot % BITS)
     work[mask_at(progress, PLAIN_WRITES) + word] &= ~bit
     work[mask_at(progress, OBSERVERS) + word] &= ~bit
     actions[op, SLOT] = -1
@@ -175,7 +178,8 @@ def free_slot(progress: Array, actions: Array, work: Array, op: int) -> None:
 @kernel
 def on_invoke(progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, op: int) -> int:
     """Opens an operation and adds it to every configuration. It may return MISSING, like `extend`."""
-    side, words = progress[SIDE], progress[WORDS]
+    side = progress[SIDE]
+    words = progress[WORDS]
     observer = actions[op, EFFECT] == STAYS
     if observer and not actions[op, REQUIRED]:
         return HOLDS
@@ -187,7 +191,8 @@ def on_invoke(progress: Array, actions: Array, work: Array, configs: Array, tran
                 progress[ARGUMENT] = actions[op, VALUE]
                 return MISSING
     take_slot(progress, actions, work, op)
-    word, bit = actions[op, SLOT] // BITS, 1 << (actions[op, SLOT] % BITS)
+    word = actions[op, SLOT] // BITS
+    bit = 1 << (actions[op, SLOT] % BITS)
     for row in range(progress[COUNT]):
         if observer and not fits(actions, op, configs[side, row, VALUE_OF], transitions):
             configs[side, row, MASKS + words + word] |= bit
@@ -202,7 +207,8 @@ def on_invoke(progress: Array, actions: Array, work: Array, configs: Array, tran
 @kernel
 def release(progress: Array, actions: Array, configs: Array, op: int, word: int, bit: int) -> bool:
     """Removes an operation if no configuration needs it or can still use it, and returns whether it did."""
-    side, words = progress[SIDE], progress[WORDS]
+    side = progress[SIDE]
+    words = progress[WORDS]
     observer = actions[op, EFFECT] == STAYS
     for row in range(progress[COUNT]):
         if configs[side, row, MASKS + words + word] & bit:
@@ -264,7 +270,8 @@ def resolve_from_reserve(
 @kernel
 def start_completion(progress: Array, configs: Array) -> None:
     """Indexes the set again, since invocations have changed its rows, and puts it into the queues."""
-    side, words = progress[SIDE], progress[WORDS]
+    side = progress[SIDE]
+    words = progress[WORDS]
     forget(configs, side, progress[COUNT])
     progress[COUNT] = rehash(configs, side, progress[COUNT], words)
     if progress[COUNT] >= PRUNE_FROM or progress[MERGING]:
@@ -343,9 +350,11 @@ def on_complete(
     progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, log: Array, op: int
 ) -> int:
     """Processes a completion, so that the operation has taken effect in every configuration of the next set."""
-    side, words = progress[SIDE], progress[WORDS]
+    side = progress[SIDE]
+    words = progress[WORDS]
     if progress[STAGE] == BETWEEN_EVENTS:
-        word, bit = actions[op, SLOT] // BITS, 1 << (actions[op, SLOT] % BITS)
+        word = actions[op, SLOT] // BITS
+        bit = 1 << (actions[op, SLOT] % BITS)
         if release(progress, actions, configs, op, word, bit):
             free_slot(progress, actions, work, op)
             return HOLDS

@@ -19,8 +19,12 @@ ACTION = 11
 # `transitions` is a hash table of rows (state, argument, index of the successor, result). The result is 2 * successor,
 # plus 1 if there are more, or REFUSED.
 
-STAYS, COMPUTED, KEEPS, REFUSED, UNTABLED = -1, -2, -3, -1, -3
-"""Special effects and results. KEEPS is like STAYS, but the operation waits for its turn like an update."""
+# Special effects and results. KEEPS is like STAYS, but the operation waits for its turn like an update.
+STAYS = -1
+COMPUTED = -2
+KEEPS = -3
+REFUSED = -1
+UNTABLED = -3
 
 
 @kernel

@@ -10,9 +10,11 @@ from tracekit.kernels.engine import kernel
 Array = NDArray[np.int64]
 
 # The columns of `zone`, which has one row per cluster (a write and the reads of its value).
-LOW, HIGH = 0, 1
+LOW = 0
+HIGH = 1
 # The columns of `sorting`: the clusters sorted by low, and by high.
-BY_LOW, BY_HIGH = 0, 1
+BY_LOW = 0
+BY_HIGH = 1
 
 
 @kernel
@@ -30,8 +32,11 @@ def values_order(
     waits: the number of edges into each cluster. It is overwritten.
     """
     n = len(zone)
-    tail, place = 0, 0
-    lowest, second, reach = 0, 1, 0
+    tail = 0
+    place = 0
+    lowest = 0
+    second = 1
+    reach = 0
     while place < n:
         while lowest < n and free_out[sorting[lowest, BY_LOW]] == 2:
             lowest += 1

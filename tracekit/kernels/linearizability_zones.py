@@ -28,7 +28,8 @@ def zones(
         if writer[c] >= 0 and (last_out[c] < 0 or end[i] < low_out[c]):
             low_out[c] = end[i]
         if last_out[c] < 0 or start[i] > high_out[c]:
-            high_out[c], last_out[c] = start[i], i
+            high_out[c] = start[i]
+            last_out[c] = i
 
 
 @kernel
@@ -54,6 +55,7 @@ def conflicts(
         if reach >= 0 and low[c] < high[reach] and low[reach] < high[c]:
             count_out[k] += 1
             if first_out[k] < 0:
-                first_out[k], second_out[k] = reach, c
+                first_out[k] = reach
+                second_out[k] = c
         if low[c] < high[c] and (reach < 0 or high[c] > high[reach]):
             reaches[k] = c

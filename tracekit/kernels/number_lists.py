@@ -22,7 +22,8 @@ def write_lists(items: Array, begins: Int64, lengths: Int64, text_out: Bytes, en
             if k:
                 text_out[end] = 44
                 end += 1
-            number, digits = int(items[begins[row] + k]), 1
+            number = int(items[begins[row] + k])
+            digits = 1
             rest = number
             while rest >= 10:
                 rest //= 10

@@ -47,7 +47,8 @@ def pair_in_turn(
 
     invoke_out, completion_out: one entry for each invocation. completion_out is -1 on entry.
     """
-    pending, count = np.full(processes, -1, np.int64), 0
+    pending = np.full(processes, -1, np.int64)
+    count = 0
     for row in range(len(process)):
         p = process[row]
         if not is_client[row]:
@@ -55,10 +56,12 @@ def pair_in_turn(
         if is_invoke[row] == (pending[p] >= 0):
             return False
         if is_invoke[row]:
-            invoke_out[count], pending[p] = row, count
+            invoke_out[count] = row
+            pending[p] = count
             count += 1
         else:
-            completion_out[pending[p]], pending[p] = row, -1
+            completion_out[pending[p]] = row
+            pending[p] = -1
     return True
 
 
@@ -69,7 +72,8 @@ def program_order(process: Int32, seq: Int64, starts_out: Int64) -> int:
     Returns OUT_OF_ORDER if some process's seq decreases, COUNTED if each process's seqs are 0, 1, 2, ..., and IN_ORDER
     otherwise. starts_out: shape (processes + 1,), zero on entry.
     """
-    latest, status = np.zeros(len(starts_out), np.int64), COUNTED
+    latest = np.zeros(len(starts_out), np.int64)
+    status = COUNTED
     for row in range(len(process)):
         p = process[row]
         if seq[row] != starts_out[p + 1] and status == COUNTED:
@@ -116,10 +120,12 @@ def last_of(rows: Int64, process: Int32, chosen: Bool, starts_out: Int64, events
 @kernel
 def extent(values: Int64, valid: Bool) -> tuple[int, int]:
     """The smallest and largest valid value; low > high if there is none. An empty `valid` means that all are."""
-    low, high = LARGEST, -LARGEST
+    low = LARGEST
+    high = -LARGEST
     for row in range(len(values)):
         if len(valid) == 0 or valid[row]:
-            low, high = min(low, values[row]), max(high, values[row])
+            low = min(low, values[row])
+            high = max(high, values[row])
     return low, high
 
 
@@ -193,7 +199,8 @@ def vector_rows(
     cursor_out: shape (processes,): each process's first receive that could not be ordered, or ``starts[p + 1]``.
     Returns the number of receives ordered, which is less than all if there is a cycle.
     """
-    processes, columns = len(starts) - 1, rows_out.shape[1] - 1
+    processes = len(starts) - 1
+    columns = rows_out.shape[1] - 1
     first_waiter = np.full(processes, -1, np.int64)
     next_waiter = np.full(processes, -1, np.int64)
     waits_for = np.full(processes, -1, np.int64)
@@ -261,8 +268,10 @@ def frontier(
 
     sends, starts: see `vector_rows`. frontier_out: shape (processes,), zero on entry.
     """
-    followed, waiting = starts.copy(), np.empty(len(sends) + 1, np.int64)
-    waiting[0], count = last, 1
+    followed = starts.copy()
+    waiting = np.empty(len(sends) + 1, np.int64)
+    waiting[0] = last
+    count = 1
     while count > 0:
         count -= 1
         row = waiting[count]

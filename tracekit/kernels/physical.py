@@ -21,7 +21,8 @@ def lower_hull(x: Int64, y: Int64, kept_out: Bool) -> None:
         if size > 0 and x[hull[size - 1]] == x[i]:
             continue
         while size > 1:
-            a, b = hull[size - 2], hull[size - 1]
+            a = hull[size - 2]
+            b = hull[size - 1]
             turn = float(x[b] - x[a]) * float(y[i] - y[a]) - float(y[b] - y[a]) * float(x[i] - x[a])
             if turn > 0:
                 break

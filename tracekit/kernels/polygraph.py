@@ -45,7 +45,8 @@ def find_blocker(edge: int, edges: Int32, nogoods: Int32, members: Int32, counts
     row = edges[edge, LAST_MEMBER]
     while row:
         nogood = members[row, NOGOOD]
-        other, end = nogoods[nogood, FIRST], nogoods[nogood + 1, FIRST]
+        other = nogoods[nogood, FIRST]
+        end = nogoods[nogood + 1, FIRST]
         while other < end and (other == row or edges[members[other, EDGE], SINCE]):
             other += 1
         counts[STEPS] += 1 + other - nogoods[nogood, FIRST]
@@ -62,7 +63,9 @@ def add_member(edge: int, edges: Int32, members: Int32, counts: Int64) -> None:
     if last and members[last, NOGOOD] == counts[NOGOODS]:
         return
     row = counts[MEMBERS]
-    members[row, EDGE], members[row, NOGOOD], members[row, PREVIOUS] = edge, counts[NOGOODS], last
+    members[row, EDGE] = edge
+    members[row, NOGOOD] = counts[NOGOODS]
+    members[row, PREVIOUS] = last
     edges[edge, LAST_MEMBER] = row
     counts[MEMBERS] += 1
 
@@ -71,7 +74,9 @@ def add_member(edge: int, edges: Int32, members: Int32, counts: Int64) -> None:
 def finish_nogood(choice: int, blocker: int, other_blocker: int, nogoods: Int32, counts: Int64) -> None:
     """Ends the nogood that is being built, and notes what it was derived from."""
     new = counts[NOGOODS]
-    nogoods[new, CHOICE], nogoods[new, BLOCKER], nogoods[new, OTHER_BLOCKER] = choice, blocker, other_blocker
+    nogoods[new, CHOICE] = choice
+    nogoods[new, BLOCKER] = blocker
+    nogoods[new, OTHER_BLOCKER] = other_blocker
     nogoods[new + 1, FIRST] = counts[MEMBERS]
     counts[NOGOODS] += 1
 
@@ -81,7 +86,9 @@ def visit(node: int, via: int, parent: int, last: int, nodes: Int32, reached: In
     """Appends a node to those reached, if it is new and not after the position `last`. Returns their new number."""
     if nodes[node, POSITION] > last or nodes[node, SEARCH] == search:
         return count
-    nodes[node, SEARCH], nodes[node, VIA], nodes[node, PARENT] = search, via, parent
+    nodes[node, SEARCH] = search
+    nodes[node, VIA] = via
+    nodes[node, PARENT] = parent
     reached[count] = node
     return count + 1
 
@@ -96,7 +103,8 @@ def closes_cycle(
     Known edges are exhausted before each commitment is followed, so that a cycle has few commitments.
     """
     counts[CLOCK] += 1
-    search, goal = counts[CLOCK], edges[edge, TAIL]
+    search = counts[CLOCK]
+    goal = edges[edge, TAIL]
     last = nodes[goal, POSITION]
     count = visit(edges[edge, HEAD], -1, -1, last, nodes, reached, 0, search)
     known_done = all_done = 0
@@ -150,7 +158,8 @@ def learn_dead_end(
 @kernel
 def move_behind(edge: int, edges: Int32, nodes: Int32, order: Int64, moved_out: Int32, counts: Int64) -> int:
     """Moves the nodes that `closes_cycle` has just marked right behind the edge's tail. Returns their number."""
-    start, last = nodes[edges[edge, HEAD], POSITION], nodes[edges[edge, TAIL], POSITION]
+    start = nodes[edges[edge, HEAD], POSITION]
+    last = nodes[edges[edge, TAIL], POSITION]
     counts[STEPS] += last - start
     moved = 0
     for position in range(start, last + 1):
@@ -213,12 +222,14 @@ def repair(
     space: about how many members all nogoods may have. limit: about how many steps to take, well below 2**31.
     in_proof_out: for each choice, whether it is part of the refutation.
     """
-    nodes, reached = np.zeros((len(order), 4), np.int32), np.empty(len(order), np.int32)
+    nodes = np.zeros((len(order), 4), np.int32)
+    reached = np.empty(len(order), np.int32)
     for position in range(len(order)):
         nodes[order[position], POSITION] = position
     nogoods = np.zeros((space + 2, 4), np.int32)
     members = np.zeros((space + len(edges), 3), np.int32)  # The last nogood may have every edge.
-    is_queued, counts = np.ones(len(queue), np.bool_), np.zeros(5, np.int64)
+    is_queued = np.ones(len(queue), np.bool_)
+    counts = np.zeros(5, np.int64)
     counts[QUEUED] = len(queue)
     counts[MEMBERS] = nogoods[0, FIRST] = 1
     while counts[QUEUED]:
@@ -234,7 +245,8 @@ def repair(
             counts[QUEUED] -= 1
             continue
 
-        blocker, other_blocker = find_blocker(edge, edges, nogoods, members, counts), -1
+        blocker = find_blocker(edge, edges, nogoods, members, counts)
+        other_blocker = -1
         if blocker >= 0:
             edge ^= 1
             other_blocker = find_blocker(edge, edges, nogoods, members, counts)

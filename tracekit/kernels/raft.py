@@ -164,7 +164,8 @@ def _grow(
     the last entry that a process reports, identifies a log too. Processes advance in turn, and one whose log ends with
     such an entry waits until somebody writes it. If nobody can advance, the entry is unrecorded.
     """
-    at, ends = starts[:-1].copy(), starts[1:]
+    at = starts[:-1].copy()
+    ends = starts[1:]
     tips = np.full(len(at), UNKNOWN)
     floors = np.ones(len(at), np.int64)
     left = starts[len(at)] - starts[0]

@@ -11,8 +11,10 @@ from tracekit.kernels.engine import kernel
 @kernel
 def at_most(offsets: Int64, values: Int64, a: int, b: int) -> bool:
     """Whether the vector of row a is at most that of row b in every component. Missing components are zero."""
-    first, second = offsets[a], offsets[b]
-    size, other = offsets[a + 1] - first, offsets[b + 1] - second
+    first = offsets[a]
+    second = offsets[b]
+    size = offsets[a + 1] - first
+    other = offsets[b + 1] - second
     for c in range(size):
         limit = values[second + c] if c < other else 0
         if values[first + c] > limit:
@@ -38,7 +40,8 @@ def place_of(known_from: Int64, begin: int, end: int, value: int) -> int:
     guess: int = begin + value - known_from[begin]  # This is the right position if every event ticks.
     if guess < end and known_from[guess] == value and (guess + 1 == end or known_from[guess + 1] > value):
         return guess
-    low, high = begin, end
+    low = begin
+    high = end
     while low < high:
         middle = (low + high) // 2
         if known_from[middle] <= value:
@@ -122,19 +125,22 @@ def closed_pasts(
     processes = len(starts) - 1
     settled = np.empty(processes, np.int64)  # Up to this value, a component knows only of events that were compared.
     for i in order:
-        row, p = chain[i], np.searchsorted(starts, i + 1) - 1
+        row = chain[i]
+        p = np.searchsorted(starts, i + 1) - 1
         size = min(processes, offsets[row + 1] - offsets[row])
         follows_closed = i > starts[p] and closed_out[i - 1]
         for c in range(size):
             settled[c] = entry(offsets, values, chain[i - 1], c) if follows_closed else 0
         while True:
-            best, best_process = -1, -1
+            best = -1
+            best_process = -1
             for c in range(size):
                 value = int(values[offsets[row] + c])
                 if c != p and value > settled[c]:
                     known = place_of(known_from, starts[c], starts[c + 1], value)
                     if known >= starts[c] and (best < 0 or total[known] > total[best]):
-                        best, best_process = known, c
+                        best = known
+                        best_process = c
             closed_out[i] = best < 0
             if best < 0 or not at_most(offsets, values, chain[best], row):
                 break

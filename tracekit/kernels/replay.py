@@ -9,7 +9,8 @@ from tracekit.kernels.engine import kernel
 
 Array = NDArray[np.int32]
 
-KEY, WRITER = 0, 1
+KEY = 0
+WRITER = 1
 
 
 @kernel
@@ -47,7 +48,8 @@ def replay(
             began[txn] = turn
             for read in range(first_read[txn], first_read[txn + 1]):
                 if store[reads[read, KEY], 1] != reads[read, WRITER]:
-                    wrong_out[wrong, 0], wrong_out[wrong, 1] = read, store[reads[read, KEY], 0]
+                    wrong_out[wrong, 0] = read
+                    wrong_out[wrong, 1] = store[reads[read, KEY], 0]
                     wrong += 1
         txn -= first_commit
         if 0 <= txn < txns:
@@ -58,7 +60,10 @@ def replay(
                 else:
                     next_out[store[key, 0]] = write
                 if began[txn] < store[key, 2]:
-                    unseen_out[unseen, 0], unseen_out[unseen, 1] = store[key, 0], write
+                    unseen_out[unseen, 0] = store[key, 0]
+                    unseen_out[unseen, 1] = write
                     unseen += 1
-                store[key, 0], store[key, 1], store[key, 2] = write, txn, turn
+                store[key, 0] = write
+                store[key, 1] = txn
+                store[key, 2] = turn
     return wrong, unseen

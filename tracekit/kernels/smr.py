@@ -34,12 +34,14 @@ def executed_again(process: Array, request: Array, index: Array, requests: int, 
         if r < 0:
             while resets > 0 and reset_to[resets - 1] >= index[i]:
                 resets -= 1
-            reset_at[resets], reset_to[resets] = i, index[i]
+            reset_at[resets] = i
+            reset_to[resets] = index[i]
             resets += 1
             continue
         contained = last_event[r] >= 0
         if contained:
-            low, high = 0, resets
+            low = 0
+            high = resets
             while low < high:
                 middle = (low + high) // 2
                 if reset_at[middle] > last_event[r]:

@@ -19,7 +19,8 @@ def first_after(begins: Array, time: Array, wanted: Groups, when: Array, strictl
     strictly: if false, an equal time also counts as after. O(queries log n).
     """
     for q in range(len(wanted)):
-        low, high = begins[wanted[q]], begins[wanted[q] + 1]
+        low = begins[wanted[q]]
+        high = begins[wanted[q] + 1]
         while low < high:
             middle = (low + high) // 2
             if time[middle] > when[q] or (not strictly and time[middle] == when[q]):

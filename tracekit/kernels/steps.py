@@ -16,13 +16,15 @@ MEMBERS = 4
 @kernel
 def split_list(text: bytes, members_out: NDArray[np.uint8], ends_out: NDArray[np.int64], first: int) -> int:
     """Splits one list, and stores its members from number `first` on. Returns how many steps it has, or -1."""
-    size, member = ends_out[first], first
+    size = ends_out[first]
+    member = first
     depth = previous = 0
     quoted = escaped = spaced = False
     for at in range(len(text)):
         byte = int(text[at])
         if quoted:
-            quoted, escaped = escaped or byte != QUOTE, not escaped and byte == ESCAPE
+            quoted = escaped or byte != QUOTE
+            escaped = not escaped and byte == ESCAPE
         elif byte in BLANKS:
             spaced = True
             continue
@@ -37,22 +39,26 @@ def split_list(text: bytes, members_out: NDArray[np.uint8], ends_out: NDArray[np
             continue
         elif depth == 2 and byte in (COMMA, CLOSE, CLOSE_MAP):
             member += 1
-            few, full = member % MEMBERS == 1, member % MEMBERS == 0
+            few = member % MEMBERS == 1
+            full = member % MEMBERS == 0
             if size == ends_out[member - 1] or byte == CLOSE_MAP or (few if byte == CLOSE else full):
                 return -1
             ends_out[member] = size
             while byte == CLOSE and member % MEMBERS != 0:
                 member += 1
                 ends_out[member] = size
-            depth, previous = depth - int(byte == CLOSE), byte
+            depth = depth - int(byte == CLOSE)
+            previous = byte
             continue
         elif spaced and previous not in PUNCTUATION and byte not in PUNCTUATION:
             return -1
         else:
             depth += int(byte in (OPEN, OPEN_MAP)) - int(byte in (CLOSE, CLOSE_MAP))
             quoted = byte == QUOTE
-        members_out[size], size = byte, size + 1
-        previous, spaced = byte, False
+        members_out[size] = byte
+        size = size + 1
+        previous = byte
+        spaced = False
     return (member - first) // MEMBERS if depth == 0 and previous == CLOSE else -1
 
 

@@ -40,10 +40,12 @@ def seen_directly(
     keys: the number of keys.
     Returns the number of (write, read) pairs, of which it writes as many as fit.
     """
-    since, pairs = np.full(len(first_seen), NEVER, np.int32), 0
+    since = np.full(len(first_seen), NEVER, np.int32)
+    pairs = 0
     read_of_key = np.full(keys, -1, np.int32)  # The first read of each key by the latest reader that has one.
     for reader in range(len(first_seen) - 1):
-        read_start, read_end = first_read[reader], first_read[reader + 1]
+        read_start = first_read[reader]
+        read_end = first_read[reader + 1]
         for read in range(read_end - 1, read_start - 1, -1):
             read_of_key[read_keys[read]] = read
         for row in range(first_seen[reader], first_seen[reader + 1]):
@@ -52,7 +54,8 @@ def seen_directly(
             writer = seen[row]
             if since[writer] == NEVER:
                 continue
-            write, write_end = first_write[writer], first_write[writer + 1]
+            write = first_write[writer]
+            write_end = first_write[writer + 1]
             skips_writes = write_end - write > LONGER * (read_end - read_start)
             while write < write_end:
                 key = write_keys[write]
@@ -60,7 +63,8 @@ def seen_directly(
                 while read_start <= read < read_end and read_keys[read] == key:
                     if sources[read] != writer and read_at[read] > since[writer]:
                         if pairs < len(pairs_out):
-                            pairs_out[pairs, 0], pairs_out[pairs, 1] = write, read
+                            pairs_out[pairs, 0] = write
+                            pairs_out[pairs, 1] = read
                         pairs += 1
                     read += 1
                 write += 1

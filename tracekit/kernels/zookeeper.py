@@ -8,9 +8,12 @@ from tracekit.kernels.engine import kernel
 
 Array = Any
 
-FRAME, HEADER, END_OF_RECORD = 12, 32, 0x42
-"""The bytes before a transaction, and those of its header: session (8), cxid (4), zxid (8), time (8), type (4)."""
-TREE_DIGEST, TREE_DIGEST_VERSION = 12, 2
+# The bytes before a transaction, and those of its header: session (8), cxid (4), zxid (8), time (8), type (4).
+FRAME = 12
+HEADER = 32
+END_OF_RECORD = 0x42
+TREE_DIGEST = 12
+TREE_DIGEST_VERSION = 2
 CLOSE_SESSION = 2**32 - 11
 
 
@@ -23,12 +26,14 @@ def uint32(data: Array, at: int) -> int:
 @kernel
 def adler32(data: Array, start: int, end: int) -> int:
     """Adler-32 (RFC 1950, 8.2). A block's sums fit in 64 bits, so one reduction per block is enough."""
-    low, high = 1, 0
+    low = 1
+    high = 0
     for block in range(start, end, 1 << 20):
         for at in range(block, min(block + (1 << 20), end)):
             low += int(data[at])
             high += low
-        low, high = low % 65521, high % 65521
+        low = low % 65521
+        high = high % 65521
     return high << 16 | low
 
 
@@ -56,13 +61,15 @@ def records(data: Array, offsets: Array, digests: Array) -> int:
     offsets: int64, output: where each record begins, followed by the end of the last.
     digests: int64, output: see `digest`; -1 if the checksum is wrong.
     """
-    count, at = 0, int(offsets[0])
+    count = 0
+    at = int(offsets[0])
     while at + FRAME <= len(data):
         start = at + FRAME
         end = start + uint32(data, at + 8)
         if end < start + HEADER or end >= len(data) or data[end] != END_OF_RECORD:
             break
         digests[count] = digest(data, start, end) if adler32(data, start, end) == uint32(data, at + 4) else -1
-        count, at = count + 1, end + 1
+        count = count + 1
+        at = end + 1
         offsets[count] = at
     return count

@@ -64,13 +64,17 @@ class Blanks:
     """
 
     def __init__(self, table: Table, presence: Mapping[str, Presence], rejects: Rejects, guesses: Guesses) -> None:
-        self.table, self.presence, self.rejects, self.guesses = table, presence, rejects, guesses
+        self.table = table
+        self.presence = presence
+        self.rejects = rejects
+        self.guesses = guesses
         self.mapping = guesses.mapping
         self.states_nil = any(source.nil for source in self.mapping.sources)
 
     def of_operations(self, columns: Mapping[str, Values]) -> dict[str, Values]:
         """Returns the columns of an [operation] table, with ok, fail or info as the outcome of each row."""
-        f, kinds = columns["f"].map(str.lower), self._kinds(columns)
+        f = columns["f"].map(str.lower)
+        kinds = self._kinds(columns)
         self._offer_own_columns(columns)
         may_have_happened = ~kinds.among(("fail",))
         unknown = self._unwritten(columns, "argument", f.among(WRITES) & may_have_happened)
@@ -82,14 +86,16 @@ class Blanks:
 
     def of_events(self, columns: Mapping[str, Values]) -> dict[str, Values]:
         """Returns the columns of an [event] table that has calls."""
-        f, kinds = columns["f"].map(str.lower), columns["kind"]
+        f = columns["f"].map(str.lower)
+        kinds = columns["kind"]
         self._unwritten(columns, "value", f.among(WRITES) & kinds.among(("invoke",)))
         self._keyless(columns, f.among((*WRITES, *READS)) & kinds.among(("invoke",)))
         silent = self._unreturned(columns, "value", f.among(RETURNS) & kinds.among(("ok",)))
         return {**columns, "kind": _as_info(kinds, silent)}
 
     def _kinds(self, columns: Mapping[str, Values]) -> Values:
-        outcome, calls = columns.get("outcome"), columns["f"].present
+        outcome = columns.get("outcome")
+        calls = columns["f"].present
         if outcome is None:
             return Values.constant("ok", len(self.table))
         kinds = outcome.map(lambda word: word if str(word) in KINDS else OUTCOMES.get(str(word).lower(), "info"))
@@ -136,7 +142,8 @@ class Blanks:
         if target not in columns:
             self._guess_nothing_written(target, writes & ~self._says(writes, _word(DELETES)))
             return np.zeros(len(writes), np.bool_)
-        presence, values = self.presence[target], columns[target]
+        presence = self.presence[target]
+        values = columns[target]
         blank = writes & ~values.present & (presence.applies | presence.passed_over)
         if (swaps := writes & columns["f"].map(str.lower).among(("cas",))).any():
             blank |= (
@@ -161,30 +168,36 @@ class Blanks:
         if target not in columns:
             reason = f"the result of the read is not mapped; map `{target}` in {self.mapping.title}"
             return self._reject(reads, reason, "value")
-        presence, declared = self.presence[target], self._means_nil(target)
+        presence = self.presence[target]
+        declared = self._means_nil(target)
         blank = reads & ~columns[target].present & (presence.applies | presence.passed_over)
         if declared or not blank.any():
             return np.zeros(len(reads), np.bool_)
         markers = "|".join([NIL, *map(re.escape, sorted(self.mapping.layout.absent - {""}))])
         stated = self._says(blank, f"{self._nil(target, markers)}|{_word(NOT_FOUND)}")
         self.states_nil |= bool(stated.any())
-        silent, found = blank & ~stated, presence.found
+        silent = blank & ~stated
+        found = presence.found
         advice = f"if that means nil, add `nil = true` to `{target}` in {self.mapping.title}"
         lost = self._reject(silent & found, f"the result of the read was not captured; {advice}")
         silent &= ~found
         if (odd := silent & presence.passed_over).any():
             evidence = "has a value that `when` leaves out"
         elif stated.any():
-            odd, evidence = silent, "is blank, while other reads say explicitly that they found nothing"
+            odd = silent
+            evidence = "is blank, while other reads say explicitly that they found nothing"
         elif np.array_equal(silent, reads) and (other := self._column_of_results(columns, reads)):
-            odd, evidence = silent, f"has a previously written value in `{other}`"
+            odd = silent
+            evidence = f"has a previously written value in `{other}`"
         else:
             is_text = self.mapping.layout.kind == "text"
-            odd, evidence = silent & is_text & ~self._says(silent & is_text, EMPTY_SLOT), "does not show a result"
+            odd = silent & is_text & ~self._says(silent & is_text, EMPTY_SLOT)
+            evidence = "does not show a result"
         if declared is False:
             return lost | silent
         if silent.any():
-            reading, line = "its result was not recorded", _option(target, "nil = false")
+            reading = "its result was not recorded"
+            line = _option(target, "nil = false")
             changes = self.guesses.with_options(target, nil=False)
             others = (
                 [self.guesses.other(reading, f"{self._place(odd)} {evidence}", line, **changes)] if odd.any() else []

@@ -39,13 +39,15 @@ OP_NAME = "tracekit.op"
 
 
 def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Events) -> Trace:
-    mapping, rows = guesses.mapping, events.rows
+    mapping = guesses.mapping
+    rows = events.rows
     columns: dict[str, AnyColumn] = {
         "source": constant(path.name, len(rows)), "line": Column(reader.rejects.line_of(reader.table.lines[rows])),
     }  # fmt: skip
     if mapping.layout.kind == "spans":
         columns["source"] = _column("source", reader.table.column("span.source").take(rows), typed=True, appends=False)
-    processes, inferred = mapping.processes, (*guesses.made, *reader.assumed, *events.assumed)
+    processes = mapping.processes
+    inferred = (*guesses.made, *reader.assumed, *events.assumed)
     if UNFITTED in reader.table.columns and reader.table.columns[UNFITTED].present.any():
         inferred += ("messages that fit no template of the mapping matter only if they look like events (assumed)",)
     appends = "f" in events.columns and "append" in events.columns["f"].labels

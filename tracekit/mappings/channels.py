@@ -19,8 +19,12 @@ from tracekit.mappings.mapping import MappingFile
 from tracekit.trace.assemble import file_order
 from tracekit.trace.columns import numbers_of
 
-MARKER, CHANNEL_STATE, IN_CHANNEL = "snapshot.marker", "snapshot.channel_state", "snapshot.in_channel"
-LISTED, SENDER, OWNER = "snapshot.messages", "snapshot.channel_from", "snapshot.process"
+MARKER = "snapshot.marker"
+CHANNEL_STATE = "snapshot.channel_state"
+IN_CHANNEL = "snapshot.in_channel"
+LISTED = "snapshot.messages"
+SENDER = "snapshot.channel_from"
+OWNER = "snapshot.process"
 EVERYONE = "*"
 """The peer of a send to all other processes."""
 _EMPTY = re.compile(r"(?i)\W*(?:empty|none|nothing|nil|null|set)?\W*")
@@ -83,7 +87,8 @@ def _collect_messages(events: Events) -> Events:
 
     The state that a marker's line implies is empty if none was noted. It is dropped if another line gives that state.
     """
-    columns, absent = dict(events.columns), Values.absent(len(events.rows))
+    columns = dict(events.columns)
+    absent = Values.absent(len(events.rows))
     rows = np.flatnonzero(columns["name"].among((CHANNEL_STATE, IN_CHANNEL)))
     is_bare = ~(columns.get(LISTED, absent).present | columns.get("snapshot.value", absent).present)
     is_implied = is_bare & isin(events.rows, events.rows[columns["name"].among((MARKER,))])
@@ -93,7 +98,9 @@ def _collect_messages(events: Events) -> Events:
     stated = {
         cell[2:] for cell, implied in zip(cells, is_implied[rows], strict=True) if cell[0] != IN_CHANNEL and not implied
     }
-    noted, lists, kept = defaultdict[object, list[str]](list), list[list[str] | None](), np.ones(len(absent), np.bool_)
+    noted = defaultdict[object, list[str]](list)
+    lists: list[list[str] | None] = []
+    kept = np.ones(len(absent), np.bool_)
     takes_notes = IN_CHANNEL in columns["name"].labels
     for row, (name, item, process, sender, snapshot) in zip(rows.tolist(), cells, strict=True):
         kept[row] = not (is_implied[row] and (process, sender, snapshot) in stated)
@@ -118,8 +125,10 @@ def _snapshot_ids(columns: Mapping[str, Values], target: str) -> Values:
 
 def message_ids(columns: Mapping[str, Values], per: str) -> Values:
     """Names a message ``a>b:value``, or ``a:value`` per sender. Its repeats get ``#2``, ``#3`` and so on."""
-    value, sends = columns["message"], pa.array(columns["kind"].among(("send",)))
-    own, other = columns["process"].texts(), columns.get("peer", Values.absent(len(value))).texts()
+    value = columns["message"]
+    sends = pa.array(columns["kind"].among(("send",)))
+    own = columns["process"].texts()
+    other = columns.get("peer", Values.absent(len(value))).texts()
     receiver = [">", pc.if_else(sends, other, own)] if per == "channel" else []
     names = Values.joined([pc.if_else(sends, own, other), *receiver, ":", value.texts()])
     names = names.only(columns["kind"].among(("send", "receive")))

@@ -50,7 +50,9 @@ class ColumnReader:
     """Computes the trace's columns from a table, and records the values that do not fit as skipped."""
 
     def __init__(self, table: Table, rejects: Rejects, guesses: Guesses | None = None) -> None:
-        self.table, self.rejects, self.guesses = table, rejects, guesses
+        self.table = table
+        self.rejects = rejects
+        self.guesses = guesses
         self.excerpt = guesses.excerpt if guesses else Excerpt()
         self.assumed: list[str] = []
         self.carried_sources: Counter[str] = Counter()
@@ -201,7 +203,8 @@ class ColumnReader:
         return self.transform(source, values, convert, f"not of type {wanted}")
 
     def convert_times(self, source: Source, values: Values) -> Values:
-        target, unit = source.target, source.unit or "ns"
+        target = source.target
+        unit = source.unit or "ns"
         values = written_times(values, self.table, self.guesses) if UNITS.get(unit) else as_typed(values, None)
         if self.guesses and target in INSTANTS:
             doubt_rounded_times(source, values, self.guesses)
@@ -227,7 +230,8 @@ class ColumnReader:
         """
         of = np.zeros(len(values), np.int32) if process is None else process.codes
         order = order_by(of)
-        codes, places = values.codes[order], np.arange(len(values))
+        codes = values.codes[order]
+        places = np.arange(len(values))
         first = np.searchsorted(of[order], of[order])
         last = np.maximum.accumulate(np.where(codes >= 0, places, -1))
         known = last >= first

@@ -28,7 +28,8 @@ from tracekit.trace.schema import KINDS
 CLIENT = re.compile(r"(?i)client|thread|worker|session|user|conn|proc|\b[cptw]\d")
 """Matches the names of processes, and of their columns, that make one call at a time."""
 THREAD = re.compile(r"(?i)\[ *(?:main|[\w-]{0,40}thread[\w-]{0,40}) *\]")
-INVOKED, ANSWERED = ("process", "f", "key"), ("argument", "answer", "outcome", "start", "end", "duration")
+INVOKED = ("process", "f", "key")
+ANSWERED = ("argument", "answer", "outcome", "start", "end", "duration")
 
 
 @immutable
@@ -62,7 +63,8 @@ class Events:
 
         counts: how many members each distinct value has, and then a missing one.
         """
-        sizes, codes = np.array(counts), self.columns[target].codes
+        sizes = np.array(counts)
+        codes = self.columns[target].codes
         places = np.repeat(np.arange(len(codes)), sizes[codes])
         within = np.arange(len(places)) - np.searchsorted(places, places)
         return places, ((np.cumsum(sizes) - sizes)[codes][places] + within).astype(np.int32)
@@ -80,7 +82,8 @@ class Events:
         rows = np.concatenate([self.rows, others.rows])
         mine = np.arange(len(rows)) < len(self.rows)
         order = order_by(rows, ~mine)
-        here, there = np.where(mine, np.arange(len(rows)), 0), np.where(mine, 0, np.arange(len(rows)) - len(self.rows))
+        here = np.where(mine, np.arange(len(rows)), 0)
+        there = np.where(mine, 0, np.arange(len(rows)) - len(self.rows))
         columns = {}
         for target in dict.fromkeys([*self.columns, *others.columns]):
             parts = [
@@ -102,7 +105,8 @@ def operations_as_events(
     columns: `outcome` is ok, fail or info in every row.
     resolutions: the precision of the times and durations, in ns.
     """
-    rows, error_ns = np.arange(len(table)), 0
+    rows = np.arange(len(table))
+    error_ns = 0
     if {"start", "duration"} & columns.keys():
         stamp = "start" if "start" in columns else "end"
         columns["start"], columns["end"], error_ns = _times(columns, resolutions)
@@ -126,8 +130,11 @@ def _one_after_another(
 
     stamp: the one of `start` and `end` that was logged. It is kept.
     """
-    mapping, start, end = guesses.mapping, numbers(columns["start"]), numbers(columns["end"])
-    rows, times = np.flatnonzero(columns["start"].present & columns["end"].present), start if stamp == "start" else end
+    mapping = guesses.mapping
+    start = numbers(columns["start"])
+    end = numbers(columns["end"])
+    rows = np.flatnonzero(columns["start"].present & columns["end"].present)
+    times = start if stamp == "start" else end
     rows = rows[:: _direction(times[rows])]
     rows = rows[order_by(columns["process"].codes[rows], times[rows])]
     rows, copies, originals = _without_copies(rows, times, table)
@@ -153,7 +160,8 @@ def _one_after_another(
         is_doubtful = mapping.drafted and not any(map(CLIENT.search, names)) and not THREAD.search(table.text(0))
         chosen = "a process's calls are sequential if they overlap only because their times are rounded"
         guesses.add(chosen, "assumed", "sequential = true", *([other] if is_doubtful else []))
-    earlier, later = rows[:-1][small], rows[1:][small]
+    earlier = rows[:-1][small]
+    later = rows[1:][small]
     if stamp == "start":
         end[earlier] = start[later]
         end[copies] = end[originals]
@@ -179,7 +187,8 @@ def _without_copies(rows: Int64, times: Int64, table: Table) -> tuple[Int64, Int
 
     They must keep the times of their originals, or a line that was shipped twice would look like two calls.
     """
-    is_copy, tied = np.zeros(len(rows), np.bool_), np.flatnonzero(times[rows[1:]] == times[rows[:-1]])
+    is_copy = np.zeros(len(rows), np.bool_)
+    tied = np.flatnonzero(times[rows[1:]] == times[rows[:-1]])
     if len(tied):
         is_copy[tied + 1] = numbers_of(pc.equal(table.texts_at(rows[tied]), table.texts_at(rows[tied + 1])))
     distinct = rows[~is_copy]
@@ -193,19 +202,25 @@ def _direction(times: Int64) -> int:
 
 def _calls(columns: Mapping[str, Values], table: Table, rejects: Rejects) -> Events:
     """Returns the invocations and completions of operations that have a start."""
-    start, end, answer = columns["start"], columns["end"], columns.get("answer")
+    start = columns["start"]
+    end = columns["end"]
+    answer = columns.get("answer")
     lost = np.flatnonzero(~start.present)
     rejects.add_many(table.lines[lost].tolist(), "the operation has no start", lambda k: table.text(int(lost[k])))
-    begun, ended = np.flatnonzero(start.present), np.flatnonzero(start.present & end.present)
+    begun = np.flatnonzero(start.present)
+    ended = np.flatnonzero(start.present & end.present)
     rows = np.concatenate([begun, ended])
     completion = np.arange(len(rows)) >= len(begun)
-    begins, ends = numbers(start)[rows], np.where(end.present, numbers(end), np.iinfo(np.int64).max)[rows]
+    begins = numbers(start)[rows]
+    ends = np.where(end.present, numbers(end), np.iinfo(np.int64).max)[rows]
     time = np.where(completion, ends, begins)
     # At equal times, earlier operations end first, then come those of zero length, and then the others start.
     tie_break = np.where(begins == ends, 1, np.where(completion, 0, 2))
     direction = min(_direction(numbers(start)[begun]), _direction(numbers(end)[ended]))
     order = order_by(time, tie_break, rows * direction, completion)
-    rows, completion, time = rows[order], completion[order], time[order]
+    rows = rows[order]
+    completion = completion[order]
+    time = time[order]
     events = {name: columns[name].take(rows) for name in INVOKED if name in columns}
     events |= {
         name: values.take(rows).only(completion)
@@ -238,7 +253,8 @@ def _times(columns: Mapping[str, Values], resolutions: Mapping[str, int]) -> tup
     if {"start", "end"} <= columns.keys():
         return columns["start"], columns["end"], 0
     name = "start" if "start" in columns else "end"
-    known, lasted = columns[name], columns["duration"]
+    known = columns[name]
+    lasted = columns["duration"]
     error_ns = resolutions[name] + resolutions["duration"]
     other = numbers(known) + (1 if name == "start" else -1) * numbers(lasted)
     computed = as_values(other, known.present & lasted.present)

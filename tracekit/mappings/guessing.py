@@ -27,7 +27,9 @@ class Guesses:
     def __init__(
         self, mapping: MappingFile, read: Callable[[MappingFile], Trace], excerpt: Excerpt | None = None
     ) -> None:
-        self.mapping, self.read, self.excerpt = mapping, read, excerpt or Excerpt()
+        self.mapping = mapping
+        self.read = read
+        self.excerpt = excerpt or Excerpt()
         self.made: list[Guess] = []
 
     def add(self, chosen: str, evidence: str, line: str, *others: Alternative, **facts: Any) -> None:
@@ -92,7 +94,8 @@ class Guesses:
     def _alternative(self, other: OtherReading) -> Alternative:
         delete = f"delete the line `{other.key}`"
         if not other.sources:
-            verdict, field = PASS if other.sort == "unread" else VIOLATION, other.target
+            verdict = PASS if other.sort == "unread" else VIOLATION
+            field = other.target
             advice = self._advice(f"correct `{other.target}`, and {delete}")
             fields = (field if "." in field or field in CORE_SUBJECTS else ANY_FIELD,)
             return Alternative(other.reading, other.evidence, advice, reverses=(verdict,), fields=fields)

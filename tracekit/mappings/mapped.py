@@ -229,13 +229,17 @@ def count_values(values: Values) -> Counter[str]:
 
 def _suggest_kind_column(table: Table, name: str) -> str | None:
     """Suggests the column whose values look most like kinds."""
-    best, most, held = "", 0, Counter[str]()
+    best = ""
+    most = 0
+    held = Counter[str]()
     for key in table.names():
         values = table.column(key)
         words = count_values(values) if key != name and len(values.distinct) <= 50 else Counter[str]()
         hits = sum(number for word, number in words.items() if kind_like(word))
         if hits > most:
-            best, most, held = key, hits, words
+            best = key
+            most = hits
+            held = words
     if not best:
         return None
     common = held.most_common(SHOWN)

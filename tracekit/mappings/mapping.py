@@ -351,7 +351,8 @@ class _Parser:
     """Turns the tables of one file into a mapping, and reports each mistake with its line."""
 
     def __init__(self, path: Path, lines: list[str]) -> None:
-        self.path, self.lines = path, lines
+        self.path = path
+        self.lines = lines
         self.keep_colours = False
 
     def pattern(self, text: str, at: str, *, unnamed: bool = False) -> Pattern:
@@ -385,7 +386,8 @@ class _Parser:
         described = self.table_of_lines(raw)
         events = raw.get("event", [] if "operation" in raw or "lines" in raw else {})
         tables = events if isinstance(events, list) else [events]
-        run, operation = raw.get("run", {}), raw.get("operation")
+        run = raw.get("run", {})
+        operation = raw.get("operation")
         for name, table in (*(("event", table) for table in tables), ("run", run), ("operation", operation or {})):
             if not isinstance(table, dict):
                 raise self.invalid(name, table, f"a [{name}] table")
@@ -408,7 +410,9 @@ class _Parser:
         if misspelled := self.misspelled(operation or {}):
             run = run | {sort: [*run[sort], *misspelled] for sort in ("unsure", "unread")}
         processes = self.texts("processes", run.pop("processes", []))
-        layout, events, calls = self.layout(raw), tuple(map(self.sources, tables)), self.sources(operation or {})
+        layout = self.layout(raw)
+        events = tuple(map(self.sources, tables))
+        calls = self.sources(operation or {})
         declared = replace(Run.from_json(json.dumps(run), f"{self.path}, [run]"), unsure=tuple(run["unsure"]))
         is_draft = bool(self.flag("drafted", raw))
         if is_draft and declared.claims and DEFAULTS not in declared.claims:  # Earlier releases did not write it.
@@ -456,7 +460,8 @@ class _Parser:
         for table in tables if isinstance(tables, list) else [None]:
             if not isinstance(table, dict) or not {"if", "because"} <= table.keys():
                 raise self.invalid("otherwise", tables, '[[otherwise]] with if = "..." and because = "..."')
-            reading, evidence = str(table.pop("if")), str(table.pop("because"))
+            reading = str(table.pop("if"))
+            evidence = str(table.pop("because"))
             yield Rival(reading, evidence, self.mapping(shared | table))
 
     def servers(self, raw: Mapping[str, Any], layout: Layout) -> ServerRules | None:
@@ -580,7 +585,8 @@ class _Parser:
                     "spans", raw["spans"], "an empty table; to select spans, put `only` or `ignore` above it"
                 )
             return Layout("spans", **shared)
-        text, csv = raw.get("text"), raw.get("csv")
+        text = raw.get("text")
+        csv = raw.get("csv")
         if text is not None:
             if not isinstance(text, dict) or not isinstance(text.get("pattern"), str):
                 raise self.invalid("text", text, "[text] with a pattern")
@@ -674,7 +680,9 @@ class _Parser:
         columns, members, joined = (self.texts(target, value.get(name, [])) for name in ("column", "list", "join"))
         if joined:
             columns = (":".join(f"{{{column}}}" for column in joined),)
-        values, when, unit = value.get("values"), value.get("when", {}), value.get("unit", "")
+        values = value.get("values")
+        when = value.get("when", {})
+        unit = value.get("unit", "")
         if not (columns or members or "constant" in value):
             raise self.invalid(target, value, "at least one column")
         if not isinstance(values, dict | None) or not isinstance(when, dict) or not _is_unit(unit):
@@ -687,7 +695,8 @@ class _Parser:
             raise self.invalid(
                 target, value, 'per = "channel" or "sender" for `message`, or per = "channel" for `snapshot.id`'
             )
-        pattern, place = value.get("pattern"), at(self.path, number, text)
+        pattern = value.get("pattern")
+        place = at(self.path, number, text)
         return Source(
             target, number, text, columns=columns, members=members, constant=value.get("constant"),
             pattern=None if pattern is None else self.pattern(str(pattern), place, unnamed=True),

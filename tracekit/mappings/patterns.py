@@ -34,8 +34,9 @@ from tracekit.formats.expressions import MAX_LENGTH, NOT_IN_RE2, Expression, com
 
 TIME_LIMIT_S = 5.0
 """The processor time that backtracking may spend on one string."""
-SECONDS_PER_STRING, SECONDS_PER_CHARACTER = 5e-5, 1e-6
-"""A whole column gets `TIME_LIMIT_S` plus these allowances, which are over ten times what a typical pattern needs."""
+# A whole column gets `TIME_LIMIT_S` plus these allowances, which are over ten times what a typical pattern needs.
+SECONDS_PER_STRING = 5e-5
+SECONDS_PER_CHARACTER = 1e-6
 MAX_UNROLLED = 100_000
 """The backtracking engine compiles ``x{n}`` to n copies of x. This bounds the size of the result."""
 
@@ -50,7 +51,8 @@ _ANCHORS = {
     op.AT_BEGINNING: "^", op.AT_END: "$", op.AT_BEGINNING_STRING: r"\A", op.AT_BOUNDARY: r"\b",
     op.AT_NON_BOUNDARY: r"\B",
 }  # fmt: skip
-_STARTS, _ENDS = (op.AT_BEGINNING, op.AT_BEGINNING_STRING), (op.AT_END, op.AT_END_STRING)
+_STARTS = (op.AT_BEGINNING, op.AT_BEGINNING_STRING)
+_ENDS = (op.AT_END, op.AT_END_STRING)
 _CATEGORIES = {
     op.CATEGORY_DIGIT: r"\d", op.CATEGORY_NOT_DIGIT: r"\D", op.CATEGORY_WORD: r"\w", op.CATEGORY_NOT_WORD: r"\W",
     op.CATEGORY_SPACE: r"\t-\r ", op.CATEGORY_NOT_SPACE: "\\x00-\\x08\\x0e-\\x1f!-\U0010ffff",  # RE2's \s lacks \v
@@ -175,7 +177,8 @@ def compile_second_match(text: str, used: Collection[str], at: str) -> SecondMat
     numbers = {number for name, number in tree.state.groupdict.items() if name in used}
     if _ends_in_any_text(tree, numbers):
         return None
-    first, again = _ShortWriter(_ENDS).pattern(tree), _ShortWriter((*_STARTS, *_ENDS, op.AT_BOUNDARY)).pattern(tree)
+    first = _ShortWriter(_ENDS).pattern(tree)
+    again = _ShortWriter((*_STARTS, *_ENDS, op.AT_BOUNDARY)).pattern(tree)
     body = again.partition(")")[2]  # without the flags
     try:
         search = SecondMatch(None, compile_pattern(f"{first}(?P<behind>.*)", at), compile_pattern(again, at))
@@ -282,7 +285,8 @@ class _Writer:
     """
 
     def __init__(self, groups: dict[int, str], other_groups: str, end: str) -> None:
-        self.groups, self.other_groups = groups, other_groups
+        self.groups = groups
+        self.other_groups = other_groups
         self.anchors = _ANCHORS | {op.AT_END_STRING: end}
         self.unrolled = 0
 

@@ -34,7 +34,8 @@ from tracekit.mappings.templates import UNFITTED, Template, apply_templates
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.trace import IGNORED, TORN
 
-FILE, PATH = "@file", "@path"
+FILE = "@file"
+PATH = "@path"
 EXTENSIONS = r"(?<=.)\.(?:log|txt|(?:std)?(?:out|err)|jsonl?|ndjson|[ct]sv|parquet|gz|zst|xz|bz2|lz4)(?![A-Za-z]).*"
 """Matches a usual extension, and whatever rotation or compression has added to it."""
 PAIRS = "pairs"
@@ -214,7 +215,9 @@ def _read_text(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> T
     rejects.doubt(lines[others])
     _skip_lines(others, lines, texts, rejects, "the pattern does not match")
     is_whole = ~damaged[matched]
-    lines, texts, captures = lines[matched][is_whole], _only(records, is_whole), _only(captures, is_whole)
+    lines = lines[matched][is_whole]
+    texts = _only(records, is_whole)
+    captures = _only(captures, is_whole)
     groups = dict(zip(layout.pattern.groups, captures.flatten(), strict=True))
     table = Table(lines, texts, _columns_of_groups(groups, layout, needs, len(lines)), needs)
     load_embedded(table, [path for path in needs.paths if "." in path and path not in table.columns])

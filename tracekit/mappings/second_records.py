@@ -35,7 +35,10 @@ class SecondRecords:
     """
 
     def __init__(self, layout: Layout, used: Collection[str], records: pa.Array, excerpt: Excerpt) -> None:
-        self.layout, self.used, self.records, self.excerpt = layout, frozenset(used), records, excerpt
+        self.layout = layout
+        self.used = frozenset(used)
+        self.records = records
+        self.excerpt = excerpt
 
     def in_records(self, lines: Int64) -> Bool:
         """Returns which records hide another, given their line numbers. O(bytes)."""

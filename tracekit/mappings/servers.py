@@ -27,13 +27,19 @@ from tracekit.trace.columns import numbers_of
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
-SERVER, TIME, PAUSE = "@server", "@time", "@pause"
+SERVER = "@server"
+TIME = "@time"
+PAUSE = "@pause"
 LONG_PAUSE_NS = 60 * authors.SECOND
-RUNS, BOOT, START, UNKNOWN = "runs", "boot", "start", "unknown"
-"""The meanings that [servers] acts on. A line may only show that its server was running, or that it is starting up. At
-`START` it stands for election afresh. `UNKNOWN` is like a line that fits no pattern."""
-WON, RESTART = "won", "restart"
-"""A server that wins a term has saved it. At `RESTART`, it comes back with the term that it had saved."""
+# The meanings that [servers] acts on. A line may only show that its server was running, or that it is starting up. At
+# `START` it stands for election afresh. `UNKNOWN` is like a line that fits no pattern.
+RUNS = "runs"
+BOOT = "boot"
+START = "start"
+UNKNOWN = "unknown"
+# A server that wins a term has saved it. At `RESTART`, it comes back with the term that it had saved.
+WON = "won"
+RESTART = "restart"
 UNSAVED = "a term that a restart undid; it may never have reached the disk or another server"
 MAX_BREAKS = 10_000
 BOOT_NS = 10 * authors.SECOND
@@ -56,8 +62,12 @@ class Servers:
 
     def __init__(self, table: Table, path: Path, ledger: Ledger, guesses: Guesses) -> None:
         assert guesses.mapping.servers is not None, "only such mappings get here"
-        self.path, self.ledger, self.guesses, self.rules = path, ledger, guesses, guesses.mapping.servers
-        self.mapping, self.of_locks = guesses.mapping, "lock.mutual-exclusion" in (guesses.mapping.run.claims or ())
+        self.path = path
+        self.ledger = ledger
+        self.guesses = guesses
+        self.rules = guesses.mapping.servers
+        self.mapping = guesses.mapping
+        self.of_locks = "lock.mutual-exclusion" in (guesses.mapping.run.claims or ())
         prose = _is_prose(table)
         unknown = (table.columns[UNFITTED].present | table.column(MEANING).among((UNKNOWN,))) & ~prose
         for row in np.flatnonzero(unknown).tolist():
@@ -105,7 +115,8 @@ class Servers:
         return self.table
 
     def _no_events(self) -> TracekitError:
-        name, unknown = self.guesses.mapping.name, self.ledger.counts.get(UNKNOWN_LINE)
+        name = self.guesses.mapping.name
+        unknown = self.ledger.counts.get(UNKNOWN_LINE)
         sentence = f"no line of this {name} log names a leader" + (" in a known form" if unknown else "")
         return TracekitError(
             "TK201", sentence, at=str(self.path), kind=None if unknown else ErrorKind.ALL_IGNORED,
@@ -119,11 +130,14 @@ class Servers:
 
     def _keep(self, rows: Bool | Int64) -> None:
         rows = np.flatnonzero(rows) if rows.dtype == np.bool_ else rows.astype(np.int64)
-        self.table, self.stamp, self.piece = self.table.take(rows), self.stamp[rows], self.piece[rows]
+        self.table = self.table.take(rows)
+        self.stamp = self.stamp[rows]
+        self.piece = self.piece[rows]
 
     def _cut(self) -> None:
         """Starts a piece at each caption, where the time goes back, and for each process id."""
-        steps, direction = np.diff(self.stamps.ns), 1
+        steps = np.diff(self.stamps.ns)
+        direction = 1
         if (steps < 0).sum() > 2 * (steps > 0).sum() + 2:  # The newest line comes first, as in a search's results.
             direction = -1
         by_time = np.cumsum(authors.goes_back(self.stamps.ns[::direction], authors.SECOND))[::direction]
@@ -140,8 +154,11 @@ class Servers:
 
     def _keep_last_signs_of_life(self) -> None:
         """Keeps only the last `RUNS` after each event. Before a start, it must precede the longest pause."""
-        meaning, time = self.table.column(MEANING), self.time
-        runs, boots, starts = meaning.among((RUNS,)), meaning.among((BOOT,)), meaning.among((BOOT, START))
+        meaning = self.table.column(MEANING)
+        time = self.time
+        runs = meaning.among((RUNS,))
+        boots = meaning.among((BOOT,))
+        starts = meaning.among((BOOT, START))
         above, below = authors.neighbours(meaning.present & ~runs, self.piece)
         alive = runs & (above >= 0) & ~boots[above]
         restarts = (below >= 0) & starts[below]
@@ -175,8 +192,11 @@ class Servers:
         Returns the rows that may be from either side, because the logs may have been sorted together, and the rows that
         follow a cut. A lock's holder may still write long after its rival took over, so no pause rules that out.
         """
-        whole, is_once, is_merged = self.piece, np.zeros(len(self.piece), np.bool_), np.zeros(len(self.piece), np.bool_)
-        meaning, texts = self.table.column(MEANING), Values.of_texts(self.table.texts).codes
+        whole = self.piece
+        is_once = np.zeros(len(self.piece), np.bool_)
+        is_merged = np.zeros(len(self.piece), np.bool_)
+        meaning = self.table.column(MEANING)
+        texts = Values.of_texts(self.table.texts).codes
         time = self.time * (not self.of_locks)  # A lock is with its first holder up to the second line.
         run = self.piece + np.cumsum(meaning.among((START,)))
         for name, column in self.rules.once.items():
@@ -206,7 +226,8 @@ class Servers:
             name = self.mapping.layout.file_names.get(self.path.name) or authors.name_of_file(self.path)
             caption = next((text for at, text in reversed(self.captions.items()) if at < line), name)
             name = caption if caption not in names and (caption != name or len(unnamed) == 1) else f"{caption}#{number}"
-            server[rows], names = len(names), [*names, name]
+            server[rows] = len(names)
+            names = [*names, name]
         if unnamed and len(unique(server[server >= 0])) > 1:
             self.guesses.made.append(authors.guess_pieces())
         if doubtful.any():
@@ -214,15 +235,18 @@ class Servers:
         if self.rules.reading == authors.ABOVE and self.of_locks:
             moved = np.flatnonzero(mixed & follows_cut)
             above = np.searchsorted(self.piece, self.piece[moved]) - 1
-            server[moved], self.piece[moved] = server[above], self.piece[above]
+            server[moved] = server[above]
+            self.piece[moved] = self.piece[above]
         found = replace(found, doubtful=found.doubtful | mixed)
         self.table.columns[SERVER] = Values(server.astype(np.int32), pa.array(names, pa.string()), unique=True)
         self._keep((server >= 0) & found.kept(self.rules.reading, self.table.column(MEANING).present & (server >= 0)))
 
     def _unnamed_pieces(self, server: Int64) -> Iterator[slice]:
         """The pieces that name no server, except those that say nothing, or only quote lines of another piece."""
-        meaning, texts = self.table.column(MEANING), Values.of_texts(self.table.texts).codes
-        says, copies = meaning.present & ~meaning.among((RUNS,)), np.bincount(texts)
+        meaning = self.table.column(MEANING)
+        texts = Values.of_texts(self.table.texts).codes
+        says = meaning.present & ~meaning.among((RUNS,))
+        copies = np.bincount(texts)
         bounds = np.append(np.flatnonzero(np.diff(self.piece, prepend=-1)), len(server)).tolist()
         for rows in (slice(start, end) for start, end in pairwise(bounds) if server[start] < 0):
             own, counts = np.unique(texts[rows][says[rows]], return_counts=True)
@@ -234,7 +258,8 @@ class Servers:
     def _put_in_order(self) -> None:
         """Sorts each server's pieces by time, and drops the lines that a later piece repeats."""
         self._keep(authors.in_time_order(self.table.columns[SERVER].codes.astype(np.int64), self.piece, self.time))
-        server, texts = self.table.columns[SERVER].codes.astype(np.int64), Values.of_texts(self.table.texts).codes
+        server = self.table.columns[SERVER].codes.astype(np.int64)
+        texts = Values.of_texts(self.table.texts).codes
         _, first, line = np.unique(server * len(texts) + texts, return_index=True, return_inverse=True)
         self._keep((self.piece[first][line] == self.piece) | ~self.stamps.present[self.stamp])
 
@@ -243,7 +268,8 @@ class Servers:
         prefixes = {where + suffix: where for where in ("@before", "@after", "@only", "@several")}
         sources = (*self.guesses.mapping.sources, *self.rules.name, *self.rules.group)
         order = order_by(owner)
-        owner, back = owner[order], np.argsort(order)
+        owner = owner[order]
+        back = np.argsort(order)
         for path in {*(path for source in sources for path in source.paths), *self.rules.once.values()}:
             where, _, name = path.partition(".")
             if where in prefixes:
@@ -262,12 +288,16 @@ class Servers:
 
         Some libraries log a term, then save it, and only then tell others. A crash in between rightly loses it.
         """
-        meaning, server = self.table.column(MEANING), self.table.columns[SERVER].codes.astype(np.int64)
+        meaning = self.table.column(MEANING)
+        server = self.table.columns[SERVER].codes.astype(np.int64)
         if not meaning.among((RESTART,)).any():
             return
-        order, terms = order_by(server), self.table.column("term")
+        order = order_by(server)
+        terms = self.table.column("term")
         term = np.array([*(int(text) if text.isdecimal() and len(text) < 19 else -1 for text in terms.labels), -1])
-        term, restarts, won = term[terms.codes][order], meaning.among((RESTART,))[order], meaning.among((WON,))[order]
+        term = term[terms.codes][order]
+        restarts = meaning.among((RESTART,))[order]
+        won = meaning.among((WON,))[order]
         _, below = authors.neighbours(restarts, server[order])
         last, last_won = np.full((2, len(order) + 1), -1)
         np.maximum.at(last, below, term)
@@ -286,7 +316,8 @@ class Servers:
 
     def _mark_pauses(self) -> None:
         """Adds `PAUSE`, which has a value where the server's previous row is old, as when lines were left out."""
-        order, is_long = order_by(self.table.columns[SERVER].codes), np.zeros(len(self.table), np.bool_)
+        order = order_by(self.table.columns[SERVER].codes)
+        is_long = np.zeros(len(self.table), np.bool_)
         is_long[order[1:]] = np.diff(self.time[order]) > LONG_PAUSE_NS
         self.table.columns[PAUSE] = Values.constant("long", len(self.table)).only(is_long)
 

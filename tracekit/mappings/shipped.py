@@ -10,8 +10,9 @@ from tracekit.formats.format import Format
 from tracekit.trace.trace import Trace
 
 FOLDER = Path(__file__).parent / "library"
-MAX_TRIES, MAX_LINE = 200, 4000
-"""How many lines with a signature's phrase are tried, and how much of each on either side of the phrase."""
+# How many lines with a signature's phrase are tried, and how much of each on either side of the phrase.
+MAX_TRIES = 200
+MAX_LINE = 4000
 
 
 def signatures(mapping: str) -> list[tuple[str, str]]:
@@ -33,7 +34,8 @@ def _has_line(text: bytes, phrase: bytes, pattern: bytes) -> bool:
     for _ in range(MAX_TRIES):
         if at < 0:
             break
-        before, after = text[max(at - MAX_LINE, 0) : at], text[at : at + MAX_LINE].partition(b"\n")[0]
+        before = text[max(at - MAX_LINE, 0) : at]
+        after = text[at : at + MAX_LINE].partition(b"\n")[0]
         if re.search(pattern, before.rpartition(b"\n")[2] + after):
             return True
         at = text.find(phrase, at + len(after))

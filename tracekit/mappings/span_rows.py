@@ -51,7 +51,8 @@ def with_span_rows(paths: Sequence[Path], mapping: MappingFile, apply: Callable[
     columns["span.session"] = _sessions(columns["span.service"], columns["span.trace"].fill_null(""))
     lines = np.where(spans.lines() > 0, spans.lines(), np.arange(len(spans)) + 1)
     values = {name: Values.of_texts(column.cast(pa.string())) for name, column in columns.items()}
-    ledger, names = Ledger(path.name, mapping.name, b""), columns["span.name"].fill_null("")
+    ledger = Ledger(path.name, mapping.name, b"")
+    names = columns["span.name"].fill_null("")
     table = select_rows(Table(ledger.in_records(lines, names), names, values), mapping.layout, path, ledger)
     ledger.unit = "span"
     if not len(table):

@@ -22,7 +22,9 @@ def transactions(columns: Mapping[str, Values], kinds: Values) -> tuple[Int64, d
     """
     order = order_by(_identities(columns["process"]), _identities(columns["transaction"]))
     of = {name: values.take(order) for name, values in columns.items()}
-    f, ok, failed = of["f"], kinds.among(["ok"])[order], kinds.among(["fail"])[order]
+    f = of["f"]
+    ok = kinds.among(["ok"])[order]
+    failed = kinds.among(["fail"])[order]
     first, alone = _boundaries(of)
     last = np.append(first[1:], len(order)) - 1
     commits = (f.among(["commit"]) | alone)[last]
@@ -46,7 +48,8 @@ def _identities(values: Values) -> NDArray[np.int32]:
 
 def _boundaries(of: Mapping[str, Values]) -> tuple[Int64, Bool]:
     """Returns where each transaction starts, and which statements are outside any and so commit automatically."""
-    begins, ends = of["f"].among(["begin"]), of["f"].among(["commit", "abort"])
+    begins = of["f"].among(["begin"])
+    ends = of["f"].among(["commit", "abort"])
     another = np.diff([_identities(of["process"]), _identities(of["transaction"])]).any(axis=0)
     opens = begins | np.append(True, another | ends[:-1])
     bounded = np.logical_or.reduceat(begins | ends, np.flatnonzero(opens))[np.cumsum(opens) - 1]

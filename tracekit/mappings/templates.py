@@ -80,7 +80,8 @@ def _unquoted(group: pa.Array) -> pa.Array:
 def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str, Values]:
     """Returns `MEANING`, `UNFITTED` and the slots of the first matching template. O(templates × distinct messages)."""
     texts = messages.distinct if messages.is_text else pa.array(messages.labels, pa.string())
-    left, unfitted = np.arange(len(texts)), texts
+    left = np.arange(len(texts))
+    unfitted = texts
     parts: dict[str, list[tuple[Int64, pa.Array]]] = {MEANING: []}
     for template in templates:
         fits = template.expression.found_in(unfitted) if len(left) else np.zeros(0, np.bool_)
@@ -91,7 +92,8 @@ def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str
             for name, captured in zip(names, _extract(template.expression, fitted), strict=True):
                 parts.setdefault(name, []).append((left[fits], captured))
         if len(fitted):
-            left, unfitted = left[~fits], unfitted.filter(pa.array(~fits))
+            left = left[~fits]
+            unfitted = unfitted.filter(pa.array(~fits))
     parts[UNFITTED] = [(left, unfitted)]
     columns = (parallel_map if len(texts) > SLICE else map)(partial(_spread, messages), list(parts.values()))
     return dict(zip(parts, columns, strict=True))
@@ -99,9 +101,11 @@ def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str
 
 def _spread(messages: Values, parts: list[tuple[Int64, pa.Array]]) -> Values:
     """Builds a column from strings that each belong to a distinct message. Later parts replace earlier ones."""
-    position, count = np.full(len(messages.distinct) + 1, -1), 0
+    position = np.full(len(messages.distinct) + 1, -1)
+    count = 0
     for owners, strings in parts:
-        position[owners], count = np.arange(count, count + len(strings)), count + len(strings)
+        position[owners] = np.arange(count, count + len(strings))
+        count = count + len(strings)
     rows = position[messages.codes]
     every = pa.concat_arrays([pa.array([], pa.string()), *(strings for _, strings in parts)])
     return Values.of_texts(every.take(pa.array(rows, mask=rows < 0)))

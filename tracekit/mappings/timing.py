@@ -59,11 +59,13 @@ def guess_unit(source: Source, written: Values, guesses: Guesses) -> None:
         return
     if written.is_text and not re.fullmatch(r"[-+\d.eE]+", written.distinct[0].as_py()):
         return  # a duration such as 5ms names its unit
-    column, others = source.columns[0], []
+    column = source.columns[0]
+    others = []
     if named := UNIT_IN_NAME.search(column):
         word = named[named.lastindex or 0].lower()
         unit = {"micros": "us", "millis": "ms"}.get(word, "s" if word[0] == "s" else word)
-        line, changes = _with_unit(source, unit), guesses.with_options(source.target, unit=unit)
+        line = _with_unit(source, unit)
+        changes = guesses.with_options(source.target, unit=unit)
         if len({other.unit for other in guesses.mapping.sources if other.target in (*INSTANTS, "duration")}) > 1:
             others.append(guesses.other(f"`{column}` is in {unit}", "its name says otherwise", line, **changes))
     if others or guesses.mapping.drafted or not source.target.endswith("_ns"):
@@ -134,7 +136,10 @@ class Timeline:
     def __init__(
         self, tables: Sequence[dict[str, Values]], zones: set[int | None], lines: Int64, guesses: Guesses
     ) -> None:
-        self.tables, self.zones, self.guesses, self.mapping = tables, zones, guesses, guesses.mapping
+        self.tables = tables
+        self.zones = zones
+        self.guesses = guesses
+        self.mapping = guesses.mapping
         self.places = [(table, name) for table in tables for name in INSTANTS if name in table]
         self.present = [table[name].present for table, name in self.places]
         has_time = np.logical_or.reduce([np.zeros(len(lines), np.bool_), *self.present])
@@ -157,7 +162,8 @@ class Timeline:
         sources = (source for source in self.mapping.sources if source.target in INSTANTS and source.columns)
         periods = {rollovers.period_of(source.unit) for source in sources}
         period = periods.pop() if len(periods) == 1 else 0
-        written, excerpt = self.times[0], self.guesses.excerpt
+        written = self.times[0]
+        excerpt = self.guesses.excerpt
         if period:
             self._unwrap(period)
         if not excerpt.is_whole:
@@ -186,7 +192,8 @@ class Timeline:
             excerpt.doubts.append("times without a full date go backward")
 
     def _steps_back(self, first: Int64, last: Int64) -> Int64:
-        excerpt, local = self.guesses.excerpt, None in self.zones
+        excerpt = self.guesses.excerpt
+        local = None in self.zones
         if excerpt.is_whole:
             return rollovers.steps_back(first, last, self.process, local=local)
         # Only the number of steps in the whole log can show that its lines are in no order.
@@ -199,14 +206,16 @@ class Timeline:
 
     def _move(self, shifts: Int64 | int) -> None:
         if np.any(shifts):
-            self.times, self.has_moved = [times + shifts for times in self.times], True
+            self.times = [times + shifts for times in self.times]
+            self.has_moved = True
 
     def _unwrap_within_rows(self, period: int, among: Bool | bool = True) -> None:
         """Handles a call that starts before the clock turns and ends after it."""
         for k in range(1, len(self.times)):
             turns = rollovers.turns_between(self.times[0], self.times[k], period) * among
             if turns.any():
-                self.times[k], self.has_moved = self.times[k] + turns * period, True
+                self.times[k] = self.times[k] + turns * period
+                self.has_moved = True
 
     def _readings(self) -> Int64:
         """All the times, row after row."""
@@ -217,10 +226,12 @@ class Timeline:
             period //= 2
         has_leap_day = period == YEAR and rollovers.is_in_leap_year(int(self._readings().max()))
         if has_leap_day:
-            self.times, self.has_moved = [times + rollovers.to_leap_year(times) for times in self.times], True
+            self.times = [times + rollovers.to_leap_year(times) for times in self.times]
+            self.has_moved = True
         self._unwrap_within_rows(period + DAY * has_leap_day)
         self._move(rollovers.unwrap(self.times[0], self.process, period + DAY * has_leap_day))
-        first, day = int(self.times[0][0]), self.mapping.date
+        first = int(self.times[0][0])
+        day = self.mapping.date
         if day is None:
             chosen = REPEATS.get(period, "times without an hour keep increasing when they wrap around")
             self.guesses.add(chosen, "assumed", 'date = "YYYY-MM-DD", the day of the first line', period_ns=period)
@@ -287,7 +298,8 @@ class Timeline:
             midnight = int(first.min()) // DAY * DAY
             if first.min() - midnight >= HOUR:
                 return []
-            first, last = first - midnight, last - midnight
+            first = first - midnight
+            last = last - midnight
         restarts = rollovers.restarts(first, last, self.process, has_end=excerpt.is_last)
         if excerpt.is_whole:
             return restarts
@@ -309,7 +321,8 @@ class Timeline:
 
     def _extents(self) -> tuple[Int64, Int64]:
         """Returns the earliest and the latest time in each row."""
-        times, operation = self.times, self.tables[-1]
+        times = self.times
+        operation = self.tables[-1]
         if "duration" in operation and len(times) == 1:
             took = numbers(operation["duration"])[self.rows]
             times = [times[0], times[0] + (took if "start" in operation else -took)]

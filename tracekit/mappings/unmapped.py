@@ -82,7 +82,8 @@ def only_calls(
 
 def keep_understood(events: Events, table: Table, mapping: MappingFile, ledger: Ledger, apply: ApplySources) -> Events:
     """Returns the events that belong in the trace, and enters every row in the ledger. O(rows)."""
-    columns, size = events.columns, len(table)
+    columns = events.columns
+    size = len(table)
     named = columns["process"].present & ~columns["process"].among(("",))
     valid = named & columns["kind"].among(KINDS)
     content = valid & with_content(columns)

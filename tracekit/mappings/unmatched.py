@@ -26,7 +26,8 @@ class Comparisons:
 
     def add_notes(self, trace: Trace, mapping: str) -> Trace:
         """Notes each value without a line in the trace's last account. A near miss also blocks a pass."""
-        notes, guesses = [], []
+        notes = []
+        guesses = []
         for where, value, near in self._unmatched():
             facts = {UNMATCHED: (mapping, where, value)}
             notes.append(Statement(Assumed.READER, f'"{value}" in `{where}` matches no line', **facts))
@@ -34,7 +35,8 @@ class Comparisons:
                 other = Alternative(
                     f'you meant "{near}"', f'the log has "{near}"', f'write "{near}" in `{where}`', reverses=(PASS,)
                 )
-                chosen, declare = f'"{value}" in `{where}` is spelled correctly', f'remove "{value}" from `{where}`'
+                chosen = f'"{value}" in `{where}` is spelled correctly'
+                declare = f'remove "{value}" from `{where}`'
                 guesses.append(Guess(Assumed.READER, chosen, "it matches no line", declare, [other], **facts))
         guesses += self._left_out_by_spelling()
         *earlier, account = trace.accounts
@@ -51,7 +53,8 @@ class Comparisons:
                 if text not in wanted and (meant := next((k for k in kept if are_spelled_alike(k, text)), None)):
                     add = f'add "{text}" to `{where}`'
                     other = Alternative("they are the same", f'`{where}` has "{meant}"', add, reverses=(PASS,))
-                    chosen, declare = f'lines with "{text}" do not matter', f"write ignore = '{re.escape(text)}'"
+                    chosen = f'lines with "{text}" do not matter'
+                    declare = f"write ignore = '{re.escape(text)}'"
                     yield Guess(Assumed.READER, chosen, f"not in `{where}`", declare, [other])
 
     def _unmatched(self) -> Iterator[tuple[str, str, str | None]]:

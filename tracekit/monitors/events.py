@@ -65,7 +65,8 @@ class Table:
     """
 
     def __init__(self, execution: Execution, patterns: Sequence[Pattern]) -> None:
-        self.execution, self.trace = execution, execution.trace
+        self.execution = execution
+        self.trace = execution.trace
         operations = execution.operations
         points = np.flatnonzero(~self.trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO))
         first = np.append(points, operations.row)
@@ -73,7 +74,9 @@ class Table:
         kind = np.append(self.trace.kind[points], np.array([Kind[o.name] for o in Outcome])[operations.outcome])
         named = np.logical_or.reduce([pattern.named(self.trace) for pattern in patterns])
         kept = named[first] | named[last]
-        self.first, self.last, self.kind = first[kept], last[kept], kind[kept]
+        self.first = first[kept]
+        self.last = last[kept]
+        self.kind = kind[kept]
         self._columns: dict[str, list[Any]] = {}
 
     def matching(self, pattern: Pattern) -> list[int]:
@@ -81,17 +84,20 @@ class Table:
         named = pattern.named(self.trace)
         numbers: list[int] = np.flatnonzero(named[self.first] | named[self.last]).tolist()
         for field, wanted in pattern.where.items():
-            values, wanted = self.column(field), frozen(wanted)
+            values = self.column(field)
+            wanted = frozen(wanted)
             numbers = [i for i in numbers if (values[i] is not None if wanted is ... else values[i] == wanted)]
         return numbers
 
     def events(self, numbers: Sequence[int]) -> list[Event]:
         """The events with these numbers, in an order that respects happens-before."""
-        order, index = self.execution.happens_before, self.execution.program_order.index
+        order = self.execution.happens_before
+        index = self.execution.program_order.index
         by_row = dict(zip(self.first[list(numbers)].tolist(), numbers, strict=True))
         first = order.linearized(list(by_row))
         at = np.array([by_row[row] for row in first.tolist()], np.int64)
-        process, receive = self.trace.process[first], order.last_receive[first]
+        process = self.trace.process[first]
+        receive = order.last_receive[first]
         receive = np.where(receive < order.ordered[process], receive, -1)
         end = np.where(self.kind[at] == Kind.INFO, len(self.trace), index[self.last[at]])
         return [Event(self, *values) for values in np.column_stack([at, process, index[first], end, receive]).tolist()]
@@ -164,8 +170,12 @@ class Event:
     __slots__ = ("_end", "_number", "_process", "_receive", "_start", "_table")
 
     def __init__(self, table: Table, number: int, process: int, start: int, end: int, receive: int) -> None:
-        self._table, self._number, self._process = table, number, process
-        self._start, self._end, self._receive = start, end, receive
+        self._table = table
+        self._number = number
+        self._process = process
+        self._start = start
+        self._end = end
+        self._receive = receive
 
     def get(self, field: str, default: Any = None) -> Any:
         """The value of a field, or the default if the event does not record it."""

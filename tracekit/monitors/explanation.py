@@ -16,8 +16,11 @@ from tracekit.monitors.rules import Broken
 from tracekit.monitors.search import Refusal, Search, Trail
 from tracekit.results import Edge, Violation
 
-MAX_EVENTS, MAX_STATES, MAX_MEMBERS, MAX_CHARACTERS = 6, 4, 6, 80
-"""How much is shown: the last events of a prefix, states, the last members of a collection, and characters."""
+# How much is shown: the last events of a prefix, states, the last members of a collection, and characters.
+MAX_EVENTS = 6
+MAX_STATES = 4
+MAX_MEMBERS = 6
+MAX_CHARACTERS = 80
 
 
 def describe_broken(execution: Execution, statement: str, broken: Broken) -> Violation:

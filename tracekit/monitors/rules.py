@@ -23,7 +23,9 @@ class Broken:
     def __init__(self, reason: str, *events: Event, certain: bool = False) -> None:
         if not (isinstance(reason, str) and events and all(isinstance(event, Event) for event in events)):
             raise TypeError('Broken takes a reason and at least one event: Broken("why", earlier, event)')
-        self.reason, self.events, self.certain = reason, events, certain
+        self.reason = reason
+        self.events = events
+        self.certain = certain
 
 
 RuleFunction = Callable[[list[Event]], Iterable[Broken]]

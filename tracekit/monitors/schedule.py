@@ -56,7 +56,8 @@ class Schedule:
         numbers = {event: number for number, event in enumerate(self.events)}
         heads: dict[str, list[int]] = {}
         for event in reversed(events):
-            number, own = numbers[event], heads.setdefault(event["process"], [])
+            number = numbers[event]
+            own = heads.setdefault(event["process"], [])
             later = next((h for h in own if h < self.certain and event.precedes(self.events[h])), None)
             if later is not None:
                 own.remove(later)

@@ -21,8 +21,9 @@ from tracekit.monitors.events import Event
 from tracekit.monitors.schedule import Cut, Schedule
 from tracekit.monitors.specification import Disabled, Specification
 
-STEPS_PER_CALL, STEPS_PER_CHAIN = 150, 5
-"""Budget steps for calling an action or receiving one of its states, and for examining one chain of a cut."""
+# Budget steps for calling an action or receiving one of its states, and for examining one chain of a cut.
+STEPS_PER_CALL = 150
+STEPS_PER_CHAIN = 5
 HIDDEN = -1
 """In place of an event's number: the move that takes hidden actions."""
 
@@ -59,7 +60,9 @@ class Search:
     """
 
     def __init__(self, schedule: Schedule, actions: Mapping[Event, Sequence[Action]], budget: Budget) -> None:
-        self.schedule, self.actions, self.budget = schedule, actions, budget
+        self.schedule = schedule
+        self.actions = actions
+        self.budget = budget
         self.longest = 0
         self.refusals: dict[tuple[int, Cut], list[Refusal]] = {}
         self.compared: dict[str, bool] = {}
@@ -103,7 +106,8 @@ class Search:
         if len(level.seen) == known:
             return
         if depth > self.longest:
-            self.longest, self.refusals = depth, {}
+            self.longest = depth
+            self.refusals = {}
         moves = self.schedule.due(cut) + [HIDDEN] * bool(state._hidden_actions)
         self._waiting += len(moves)
         self.budget.take(STEPS_PER_CHAIN * len(cut))

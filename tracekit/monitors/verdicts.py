@@ -28,8 +28,9 @@ from tracekit.trace.columns import texts_of
 
 Monitor = Rule | type[Specification]
 
-BUDGET_FACTOR, GRACE_S = 5, 30.0
-"""A user's code may never end, so it is stopped after this multiple of the budget plus this many seconds."""
+# A user's code may never end, so it is stopped after this multiple of the budget plus this many seconds.
+BUDGET_FACTOR = 5
+GRACE_S = 30.0
 
 
 @dataclass
@@ -73,7 +74,8 @@ def as_check(name: str, monitor: Monitor) -> Check:
             return True
 
     def run(execution: Execution, options: Options) -> CheckResult:
-        findings, seconds = Findings(None), min(BUDGET_FACTOR * options.budget_s + GRACE_S, 1e8)
+        findings = Findings(None)
+        seconds = min(BUDGET_FACTOR * options.budget_s + GRACE_S, 1e8)
         try:
             events = execution.derive(chosen)
             if not events:

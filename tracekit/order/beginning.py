@@ -22,8 +22,9 @@ INCIDENTAL = frozenset({
 })  # fmt: skip
 """Columns that only number or timestamp events, and do not say what happened."""
 
-BATCH, BATCHES_AT_ONCE = 1 << 16, 8
-"""Events are compared this many at a time, to save memory. Those after a difference that is known are skipped."""
+# Events are compared this many at a time, to save memory. Those after a difference that is known are skipped.
+BATCH = 1 << 16
+BATCHES_AT_ONCE = 8
 
 Differs = Callable[[Rows, Rows], Bool]
 """Given rows of one run and as many of the other, returns which pairs differ in some column."""
@@ -49,11 +50,14 @@ def common_beginning(one: HappensBefore, other: HappensBefore) -> Mapping[str, i
 
 def _equal_prefixes(one: HappensBefore, other: HappensBefore, names: list[str]) -> dict[str, int]:
     """For each of the processes, the number of its events before the first one that differs between the runs."""
-    ours, theirs = one.trace, other.trace
+    ours = one.trace
+    theirs = other.trace
     codes = [{name: code for code, name in enumerate(trace.processes)} for trace in (ours, theirs)]
-    counts, partner = np.zeros(len(ours.processes), np.int64), np.full(len(ours), -1)
+    counts = np.zeros(len(ours.processes), np.int64)
+    partner = np.full(len(ours), -1)
     for name in names:
-        here, there = one.program.of_process(codes[0][name]), other.program.of_process(codes[1][name])
+        here = one.program.of_process(codes[0][name])
+        there = other.program.of_process(codes[1][name])
         length = counts[codes[0][name]] = min(len(here), len(there))
         partner[here[:length]] = there[:length]
     fields = sorted((ours.columns.keys() | theirs.columns.keys()) - INCIDENTAL)

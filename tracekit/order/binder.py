@@ -87,7 +87,8 @@ class Binder:
     def total(self, total: Total) -> tuple[Levels, str]:
         """Each process's contribution to a total, without its constant, and the reason if that may be wrong."""
         levels = {p: np.zeros(int(size) + 1, np.int64) for p, size in enumerate(np.diff(self.order.program.starts))}
-        reason, largest = "", 0
+        reason = ""
+        largest = 0
         for term in total.terms:
             if term.what == "in_flight":
                 added, doubt = self._in_flight(term)
@@ -130,13 +131,16 @@ class Binder:
         if term.field is not None:
             column = self._numeric(FieldOf(term.field, None, term.at))
             amount = np.where(column.present, column.values, 0).astype(np.int64)[known.sends]
-        sends, receives, amount = known.sends[chosen], known.receives[chosen], amount[chosen]
+        sends = known.sends[chosen]
+        receives = known.receives[chosen]
+        amount = amount[chosen]
         if float(np.abs(amount.astype(float)).sum()) >= 2**62:
             raise_error(self.text, term.at, "the total may become too large", want="numbers below 2^62")
         weights = np.zeros(len(self.trace), np.int64)
         np.add.at(weights, sends, amount)
         np.subtract.at(weights, receives[receives >= 0], amount[receives >= 0])
-        starts, rows = self.order.program.starts, self.order.program.rows
+        starts = self.order.program.starts
+        rows = self.order.program.rows
         return {
             p: np.concatenate([[0], np.cumsum(weights[rows[starts[p] : starts[p + 1]]])])
             for p in range(len(self.trace.processes))
@@ -187,7 +191,8 @@ class Binder:
         column = self.trace.get(field.name)
         if column is None:
             names = [name for name in self.trace.columns if self.trace.get(name) is not None]
-            near, some = nearest(field.name, names), ", ".join(sorted(names)[:8])
+            near = nearest(field.name, names)
+            some = ", ".join(sorted(names)[:8])
             quotes = "" if "." in field.name else f'if this is a string, put it in quotes: "{field.name}"'
             raise_error(self.text, field.at, f"the trace has no field {field.name}", want=some, near=near, help=quotes)
         return column
@@ -201,13 +206,16 @@ class Binder:
         known = np.concatenate([[False], latest >= 0])
         values = np.concatenate([column.values[:0], [0], column.values[rows[np.maximum(latest, 0)]]])
         if field.name == UP:
-            values, known = values.astype(np.bool_) | ~known, np.ones(len(known), np.bool_)
+            values = values.astype(np.bool_) | ~known
+            known = np.ones(len(known), np.bool_)
         return States(values.astype(column.values.dtype), known)
 
     def _against_literal(self, comparison: Comparison, process: int) -> Truth:
         assert isinstance(comparison.left, FieldOf) and isinstance(comparison.right, Literal), "as asked"
-        value, operator = comparison.right.value, comparison.operator
-        column, states = self.column(comparison.left), self.states(comparison.left, process)
+        value = comparison.right.value
+        operator = comparison.operator
+        column = self.column(comparison.left)
+        states = self.states(comparison.left, process)
         ordered = operator not in ("==", "!=")
         kind = _kind(column)
         if value is None and not ordered:
@@ -222,7 +230,8 @@ class Binder:
             summary = f"{comparison.left.name} is {_WORDS[kind]} and cannot be compared like this"
             raise_error(self.text, comparison.right.at, summary, want=wanted)
         if isinstance(value, str):
-            text, value = value, column.code(value)
+            text = value
+            value = column.code(value)
             if value < 0:
                 self.unseen[f'{comparison.left.name} is never "{text}" in this run'] = None
         truth: Truth = states.known & OPERATORS[operator](states.values, value)
@@ -231,8 +240,10 @@ class Binder:
     def _both(self, comparison: Comparison, first: int, second: int) -> tuple[States, States]:
         """The states of two fields, encoded so that they can be compared."""
         assert isinstance(comparison.left, FieldOf) and isinstance(comparison.right, FieldOf), "as asked"
-        a, b = self.column(comparison.left), self.column(comparison.right)
-        left, right = self.states(comparison.left, first), self.states(comparison.right, second)
+        a = self.column(comparison.left)
+        b = self.column(comparison.right)
+        left = self.states(comparison.left, first)
+        right = self.states(comparison.right, second)
         if _kind(a) != _kind(b) or (_kind(a) != "number" and comparison.operator not in ("==", "!=")):
             summary = (
                 f"{comparison.left.name} is {_WORDS[_kind(a)]}, {comparison.right.name} is {_WORDS[_kind(b)]}: "

@@ -53,7 +53,8 @@ class Candidates:
         sends = np.flatnonzero(trace.kind == Kind.SEND)
         receives = np.flatnonzero((trace.kind == Kind.RECEIVE) & present)
         stamps = np.where(present[sends], clock[sends], UNSTAMPED)
-        at, sender = trace.process[receives].astype(np.int64), codes[receives]
+        at = trace.process[receives].astype(np.int64)
+        sender = codes[receives]
         counts = np.zeros((3, len(receives)), np.int64)
         for named in (False, True):
             mine = np.flatnonzero((sender != NOBODY) == named)
@@ -90,8 +91,10 @@ class Ends:
         known = group < len(self.groups)
         known[known] = self.groups[group[known]] == wanted[known]
         out = np.zeros((3, len(wanted)), np.int64)
-        start, limit = group[known] * self.wide, limit[known]
-        begin, end = np.searchsorted(self.places, start), np.searchsorted(self.places, start + self.wide)
+        start = group[known] * self.wide
+        limit = limit[known]
+        begin = np.searchsorted(self.places, start)
+        end = np.searchsorted(self.places, start + self.wide)
         below = np.searchsorted(self.places, start + np.searchsorted(self.stamps, limit))
         one_less = np.searchsorted(self.places, start + np.searchsorted(self.stamps, limit - 1))
         unstamped = np.searchsorted(self.places, start + np.searchsorted(self.stamps, UNSTAMPED, side="right"))

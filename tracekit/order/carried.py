@@ -9,8 +9,9 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.trace.vectors import as_matrix
 
-NOBODY, UNKNOWN = -1, -2
-"""The codes of a peer that is not recorded, and of one that is not in the trace."""
+# The codes of a peer that is not recorded, and of one that is not in the trace.
+NOBODY = -1
+UNKNOWN = -2
 MOST = 0.9
 """The share of receives that some send must fit. If fewer do, logs are missing or sends record another timestamp than
 they carry. An equal timestamp may then be a coincidence."""

@@ -45,13 +45,15 @@ class Readings:
     @classmethod
     def of(cls, trace: Trace, order: HappensBefore) -> Readings:
         """Collects the readings; there are none if `time_ns` is not recorded. O(edges)."""
-        edges, time = order.edges(), trace.get("time_ns")
+        edges = order.edges()
+        time = trace.get("time_ns")
         if time is None or time.values.dtype != np.int64:
             none = np.empty(0, np.int64)
             return cls(trace, none, none, none, none)
         both = time.present[edges.sources] & time.present[edges.targets]
         both &= trace.process[edges.sources] != trace.process[edges.targets]
-        sources, targets = edges.sources[both], edges.targets[both]
+        sources = edges.sources[both]
+        targets = edges.targets[both]
         return cls(trace, sources, targets, time.values[sources], time.values[targets])
 
     def __len__(self) -> int:
@@ -68,7 +70,8 @@ class Readings:
 
         O(m log m).
         """
-        a, b = self.trace.process[self.sources], self.trace.process[self.targets]
+        a = self.trace.process[self.sources]
+        b = self.trace.process[self.targets]
         code = np.minimum(a, b).astype(np.int64) * len(self.trace.processes) + np.maximum(a, b)
         order = order_by(code)
         return order, np.flatnonzero(np.diff(code[order], prepend=-1, append=-1)), (a < b)[order]
@@ -85,7 +88,8 @@ class Readings:
     def drifting(self) -> Int64:
         """The pairs whose readings no constant offset explains. Only these can fail to fit a line."""
         order, bounds, forward = self._by_pair
-        delay, never = (self.received - self.sent)[order], np.iinfo(np.int64).max
+        delay = (self.received - self.sent)[order]
+        never = np.iinfo(np.int64).max
         forth, back = (np.minimum.reduceat(np.where(way, delay, never), bounds[:-1]) for way in (forward, ~forward))
         return np.flatnonzero(forth < -back)
 
@@ -164,11 +168,15 @@ class Pair:
             some = order[begin:end]
             return _line(x[some], y[some], upper[some], len(self.readings.sent)) is not None
 
-        low, end = 1, len(x)  # One point fits and all together do not. Find the shortest prefix that does not.
+        # One point fits and all together do not. Find the shortest prefix that does not.
+        low = 1
+        end = len(x)
         while end - low > 1:
             middle = (low + end) // 2
             low, end = (middle, end) if fits(0, middle) else (low, middle)
-        begin, high = 0, end - 1  # Then find the shortest suffix of that prefix that does not.
+        # Then find the shortest suffix of that prefix that does not.
+        begin = 0
+        high = end - 1
         while high - begin > 1:
             middle = (begin + high) // 2
             begin, high = (begin, middle) if fits(middle, end) else (middle, high)
@@ -188,7 +196,8 @@ def _line(x: Int64, y: Int64, upper: NDArray[np.bool_], work: int) -> Line | Non
 
     Returns None if there is no such line. work: the total number of points of all pairs, for choosing the kernel.
     """
-    x0, y0 = int(x.min()), int(y.min())
+    x0 = int(x.min())
+    y0 = int(y.min())
     above = _corners(x[upper] - x0, y[upper] - y0, work)
     below = [(px, -py) for px, py in _corners(x[~upper] - x0, y0 - y[~upper], work)]
     slowest = _slowest(above, below)
@@ -206,7 +215,8 @@ def _line(x: Int64, y: Int64, upper: NDArray[np.bool_], work: int) -> Line | Non
 
 def _tightest(above: list[Point], below: list[Point], rate: Fraction) -> tuple[Point, Point]:
     """The upper and the lower point that leave the smallest gap for a line with this rate."""
-    n, d = rate.numerator, rate.denominator
+    n = rate.numerator
+    d = rate.denominator
     return min(above, key=lambda p: p[1] * d - n * p[0]), max(below, key=lambda p: p[1] * d - n * p[0])
 
 
@@ -231,7 +241,8 @@ def _fastest(above: list[Point], below: list[Point]) -> Fraction | None:
     """The largest rate for which a line fits, given that some line does; None if rates are unbounded."""
     if not above or not below:
         return None
-    last, first = max(above), min(below)
+    last = max(above)
+    first = min(below)
     if last[0] <= first[0]:
         return None
     rate = Fraction(last[1] - first[1], last[0] - first[0])
@@ -245,7 +256,8 @@ def _fastest(above: list[Point], below: list[Point]) -> Fraction | None:
 def _corners(x: Int64, y: Int64, work: int) -> list[Point]:
     """The lower convex hull of points."""
     order = order_by(x, y)
-    x, y = x[order], y[order]
+    x = x[order]
+    y = y[order]
     kept = np.zeros(len(x), np.bool_)
     kernels("physical", work=work).lower_hull(x, y, kept)
     return list(zip(x[kept].tolist(), y[kept].tolist(), strict=True))

@@ -139,7 +139,8 @@ class Cut:
 
     def channels(self) -> Mapping[tuple[str, str], int]:
         """The number of messages in flight on each (sender, receiver) channel that has any."""
-        names, process = self.order.trace.processes, self.order.trace.process
+        names = self.order.trace.processes
+        process = self.order.trace.process
         edges = self.in_flight
         ends = zip(process[edges.sources].tolist(), process[edges.targets].tolist(), strict=True)
         return {(names[a], names[b]): count for (a, b), count in sorted(Counter(ends).items())}
@@ -153,7 +154,8 @@ class Cut:
         return Cut(self.order, np.maximum(self.counts, self._needed))
 
     def _rolled_back(self, stops: Int64, stop_starts: Int64) -> Cut:
-        order, counts = self.order, self.counts.copy()
+        order = self.order
+        counts = self.counts.copy()
         place = order.program.index[order.receives]
         kernels("cuts", work=len(order.receives)).rollback(
             order.vectors, order.starts, order.ordered, place, stops, stop_starts, counts
@@ -215,7 +217,8 @@ def rollback_line(
     ValueError: if a process name is unknown.
     """
     _require_known(order, failed or ())
-    program, process = order.program, order.trace.process
+    program = order.program
+    process = order.trace.process
     by_place = order_by(process[checkpoints], program.index[checkpoints])
     checkpoints = checkpoints[by_place]
     saved = program.index[checkpoints] + 1
@@ -234,14 +237,16 @@ def rollback_line(
         starts.append(len(stops))
     if not stops:
         # Stop at the initial states. An empty list would allow stopping anywhere.
-        stops, starts = [0], [0, *([1] * len(sizes))]
+        stops = [0]
+        starts = [0, *([1] * len(sizes))]
     line = Cut(order, present)._rolled_back(np.array(stops, np.int64), np.array(starts, np.int64))
     return line, tuple(_distance(order, line, p, saved, checkpoints) for p in range(len(sizes)))
 
 
 def _distance(order: HappensBefore, line: Cut, p: int, saved: Int64, checkpoints: Int64) -> RolledBack:
     mine = order.trace.process[checkpoints] == p
-    count, places = int(line.counts[p]), saved[mine]
+    count = int(line.counts[p])
+    places = saved[mine]
     undone = int(order.program.starts[p + 1] - order.program.starts[p]) - count
     at = np.flatnonzero(places == count)
     row = int(checkpoints[mine][at[-1]]) if undone and len(at) else None
@@ -255,7 +260,8 @@ def consistent_cuts(low: Cut, high: Cut) -> Iterator[Counts]:
     memory and takes O(p^2) per cut (Cooper and Marzullo, "Consistent Detection of Global Predicates", 1991).
     """
     order = low.order
-    first, last = low.smallest_above(), high.largest_below()
+    first = low.smallest_above()
+    last = high.largest_below()
     if not first <= last:
         return
     ends: Counts = tuple(last.counts.tolist())
@@ -295,7 +301,8 @@ def unjoined(order: HappensBefore, cut: Cut | None = None) -> str:
 
     Without a cut, it says why an unmatched message may link any two events.
     """
-    trace, messages = order.trace, order.messages
+    trace = order.trace
+    messages = order.messages
     if order.recovered is not None:
         return ""  # Vector clocks already give the whole past of each event.
     if lost := trace.set_aside.describe_losses():
@@ -311,14 +318,16 @@ def unjoined(order: HappensBefore, cut: Cut | None = None) -> str:
         return Statement(Why.EVENTS_MISSING, why)
     taken = np.flatnonzero((trace.kind == Kind.RECEIVE) & (messages.send_of < 0) & inside)
     if len(taken) and len(gaps):
-        receive, gap = trace.event(int(taken[0])), trace.event(int(gaps[0]))
+        receive = trace.event(int(taken[0]))
+        gap = trace.event(int(gaps[0]))
         why = f"the message that {receive} received may have been sent before {gap}, where events are not recorded"
         return Statement(Why.EVENTS_MISSING, why)
     unreceived = (trace.kind == Kind.SEND) & outside
     unreceived[messages.send_of[messages.send_of >= 0]] = False
     sent = np.flatnonzero(unreceived)
     if len(taken) and len(sent):
-        receive, send = trace.event(int(taken[0])), trace.event(int(sent[0]))
+        receive = trace.event(int(taken[0]))
+        send = trace.event(int(sent[0]))
         return Statement(
             Why.ORDER_UNKNOWN,
             f"{receive} may have received the message that {send} sent: {len(taken):,} such receives and "

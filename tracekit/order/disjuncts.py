@@ -44,7 +44,8 @@ def _and(a: Conjunction, b: Conjunction) -> Conjunction | None:
 
 def _expand_count(condition: Number, limit: int) -> list[Conjunction] | None:
     """Expands ``count(...) >= k`` into "some k processes satisfy it", and the other comparisons likewise."""
-    n, k = len(condition.parts), condition.number
+    n = len(condition.parts)
+    k = condition.number
     least, most = {
         "==": (k, k), ">=": (k, n), ">": (k + 1, n), "<=": (0, k), "<": (0, k - 1), "!=": (0, n),
     }[condition.operator]  # fmt: skip
@@ -52,7 +53,8 @@ def _expand_count(condition: Number, limit: int) -> list[Conjunction] | None:
         parts = [Number(condition.parts, ">", k), Number(condition.parts, "<", k)]
         lists = [_expand_count(part, limit) for part in parts]
         return None if None in lists else [c for part in lists if part is not None for c in part]
-    least, most = max(least, 0), min(most, n)
+    least = max(least, 0)
+    most = min(most, n)
     if least > most:
         return []
     truths = {part.process: part.truth for part in condition.parts}

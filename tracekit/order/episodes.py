@@ -39,19 +39,24 @@ def episodes(trace: Trace, rows: Sequence[int]) -> list[Episode]:
     A crash lasts until its process restarts. A fault event is instantaneous, unless its name starts a state that a
     later event ends: ``partition`` and ``heal``, ``slow`` and ``slow-end``, ``start-x`` and ``stop-x``.
     """
-    names, victims, groups = trace.get("name"), trace.get("fault.process"), trace.lists("fault.groups")
+    names = trace.get("name")
+    victims = trace.get("fault.process")
+    groups = trace.lists("fault.groups")
     named = {row: str((names and names.at(row)) or "fault") for row in rows if trace.kind[row] == Kind.FAULT}
     ended = {state for begins, state in map(_parse_name, set(named.values())) if begins is False}
     paired: list[Episode] = []
     pending: dict[tuple[str, str], int] = {}
     for row in rows:
         if row in named:
-            name, process = named[row], str((victims and victims.at(row)) or "")
+            name = named[row]
+            process = str((victims and victims.at(row)) or "")
             begins, state = _parse_name(name)
             begins = True if begins is None and state in ended else begins
         else:
-            name, process = Kind(trace.kind[row]).label, trace.processes[trace.process[row]]
-            begins, state = name == "crash", "crash"
+            name = Kind(trace.kind[row]).label
+            process = trace.processes[trace.process[row]]
+            begins = name == "crash"
+            state = "crash"
         if (earlier := pending.pop((process, state), None)) is not None:
             paired[earlier] = replace(paired[earlier], end=row)
         if begins:

@@ -326,7 +326,8 @@ class _Reader:
         if isinstance(node, ast.UnaryOp):
             total = self.total(node.operand).times(-1 if isinstance(node.op, ast.USub) else 1)
         else:
-            left, right = self.total(node.left), self.total(node.right)
+            left = self.total(node.left)
+            right = self.total(node.right)
             if isinstance(node.op, ast.Mult):
                 if left.terms and right.terms:
                     self.refuse(node, "a term can only be multiplied by an integer", '2 * in_flight("n1", "n2")')

@@ -165,7 +165,8 @@ class HappensBefore:
         if len(asked) > MAX_WALKS and len(few := unique(receive)) <= MAX_WALKS:
             return self.frontiers(self.receives[few])[np.searchsorted(few, receive), process]
         which = which.reshape(process.shape)
-        counts, width = np.zeros(process.shape, np.int64), max(1, MAX_HELD_COMPONENTS // len(self.receives))
+        counts = np.zeros(process.shape, np.int64)
+        width = max(1, MAX_HELD_COMPONENTS // len(self.receives))
         for start in range(0, len(asked), width):
             here = (which >= start) & (which < start + width)
             counts[here] = self._components(asked[start : start + width])[receive[here], which[here] - start]
@@ -221,9 +222,11 @@ class HappensBefore:
     def edges(self) -> Edges:
         """Every edge from a sender to a receive, with its origin. O(edges)."""
         if self.recovered is None:
-            sources, targets = self.messages.send_of[self.receives], self.receives
+            sources = self.messages.send_of[self.receives]
+            targets = self.receives
         else:
-            sources, targets = self.recovered.sources, np.repeat(self.receives, np.diff(self.recovered.source_starts))
+            sources = self.recovered.sources
+            targets = np.repeat(self.receives, np.diff(self.recovered.source_starts))
         return Edges(sources, targets, np.full(len(sources), self.origin, np.int8))
 
     @property
@@ -233,8 +236,10 @@ class HappensBefore:
 
     def precedes(self, first: Any, second: Any) -> NDArray[np.bool_]:
         """Whether `first` happens strictly before `second`, elementwise. O(1) per pair once the vectors exist."""
-        first, second = np.asarray(first), np.asarray(second)
-        p, index = self.trace.process, self.program.index
+        first = np.asarray(first)
+        second = np.asarray(second)
+        p = self.trace.process
+        index = self.program.index
         same = p[first] == p[second]
         receive = self.last_receive[second]
         known = (receive >= 0) & (receive < self.ordered[p[second]])
@@ -252,7 +257,8 @@ class HappensBefore:
         It is false for events of different processes if one is `unordered`, since then it is unknown. A fault is
         concurrent with everything.
         """
-        first, second = np.asarray(first), np.asarray(second)
+        first = np.asarray(first)
+        second = np.asarray(second)
         fault = self.trace.kind == Kind.FAULT
         unknown = (self._unordered[first] | self._unordered[second]) & ~(fault[first] | fault[second])
         apart: NDArray[np.bool_] = (first != second) & ~unknown
@@ -268,7 +274,8 @@ class HappensBefore:
         known = (receive >= 0) & (receive < self.ordered[self.trace.process[rows]])
         out = np.zeros((len(rows), len(self.trace.processes)), np.int64)
         if self._wide and len(rows) <= MAX_WALKS and "vectors" not in vars(self):
-            run, sends = kernels("order", work=4 * len(self.receives)), self._sources[0]
+            run = kernels("order", work=4 * len(self.receives))
+            sends = self._sources[0]
             for k in np.flatnonzero(known):
                 run.frontier(
                     rows[k], sends, self.starts, self.trace.process, self.program.index, self.last_receive, out[k]
@@ -306,7 +313,8 @@ class HappensBefore:
 
     def future(self, row: int) -> Rows:
         """The rows of all events that happen after one event, sorted by process and program order. O(size + r)."""
-        own, place = int(self.trace.process[row]), int(self.program.index[row])
+        own = int(self.trace.process[row])
+        place = int(self.program.index[row])
         high = np.diff(self.program.starts)
         low = high.copy()
         later = self.receives[self._known(np.arange(len(self.receives)), np.array([own])) > place]
@@ -352,13 +360,15 @@ class HappensBefore:
         edges = self.edges()
         frontier = self.frontiers(second)[0]
         early = self.program.index[edges.targets] < frontier[self.trace.process[edges.targets]]
-        receives, sends = edges.targets[early], edges.sources[early]
+        receives = edges.targets[early]
+        sends = edges.sources[early]
         after = (sends == first) | self.precedes(np.full(len(sends), first), sends)
         return receives[after], sends[after]
 
     def _fewest_messages(self, first: int, second: int, receives: Rows, sends: Rows) -> Rows:
         """Finds the chain with the fewest messages by a breadth-first search over receives."""
-        process, index = self.trace.process, self.program.index
+        process = self.trace.process
+        index = self.program.index
         levels = [
             (np.flatnonzero((process[sends] == process[first]) & (index[sends] >= index[first])), np.empty(0, np.int64))
         ]
@@ -446,7 +456,8 @@ class HappensBefore:
             seen: dict[int, int] = {}
             p = start
             while p not in walk_of:
-                walk_of[p], seen[p] = start, len(chain)
+                walk_of[p] = start
+                seen[p] = len(chain)
                 receive = int(self.receives[self.ordered[p]])
                 send = int(self.messages.send_of[receive])
                 chain += [receive, send]

@@ -41,7 +41,8 @@ def largest_causes(order: HappensBefore, physical: Int64, logical: Int64, presen
     physical, logical: shape (n,): the parts l and c of each timestamp.
     present: shape (n,): which events have a timestamp. Other events, and faults, are skipped.
     """
-    trace, program = order.trace, order.program
+    trace = order.trace
+    program = order.program
     present = present & (trace.kind != Kind.FAULT)
     rows = program.rows[present[program.rows]]
     same = trace.process[rows[1:]] == trace.process[rows[:-1]]
@@ -49,11 +50,13 @@ def largest_causes(order: HappensBefore, physical: Int64, logical: Int64, presen
     cause[rows[1:][same]] = rows[:-1][same]
     edges = order.edges()
     both = present[edges.sources] & present[edges.targets]
-    sources, targets = edges.sources[both], edges.targets[both]
+    sources = edges.sources[both]
+    targets = edges.targets[both]
     if order.recovered is not None:
         by_target = order_by(targets, physical[sources], logical[sources])
         last = np.flatnonzero(np.diff(targets[by_target], append=-1))
-        sources, targets = sources[by_target[last]], targets[by_target[last]]
+        sources = sources[by_target[last]]
+        targets = targets[by_target[last]]
     here = cause[targets]
     larger = (here < 0) | _less(physical, logical, here, sources)
     cause[targets[larger]] = sources[larger]
@@ -62,7 +65,8 @@ def largest_causes(order: HappensBefore, physical: Int64, logical: Int64, presen
 
 def _less(physical: Int64, logical: Int64, first: Int64, second: Int64) -> Bool:
     """Whether the timestamps of some rows are smaller than those of others."""
-    l1, l2 = physical[first], physical[second]
+    l1 = physical[first]
+    l2 = physical[second]
     less: Bool = (l1 < l2) | ((l1 == l2) & (logical[first] < logical[second]))
     return less
 
@@ -82,8 +86,10 @@ def hybrid_errors(
     reading, readable: shape (n,): the process's physical clock at each event, and whether it is known.
     """
     errors = np.zeros(len(present), np.int8)
-    has, readable = present & (cause >= 0), present & readable
-    l_before, c_before = physical[cause], logical[cause]
+    has = present & (cause >= 0)
+    readable = present & readable
+    l_before = physical[cause]
+    c_before = logical[cause]
     stayed = physical == l_before
     errors[has & (logical != np.where(stayed, c_before + 1, 0))] = HybridError.WRONG_COUNT
     errors[present & (logical < 0)] = HybridError.WRONG_COUNT

@@ -36,7 +36,8 @@ def flights(order: HappensBefore) -> Flights:
     A message that a process resends with the same id to the same receiver counts once, from its first send to its first
     receive.
     """
-    trace, messages = order.trace, order.messages
+    trace = order.trace
+    messages = order.messages
     arrived = messages.send_of >= 0
     arrived[messages.repeated] = False
     receives = np.flatnonzero(arrived)
@@ -56,12 +57,14 @@ def flights(order: HappensBefore) -> Flights:
 
 def _sent_again(order: HappensBefore, to: Int64) -> Int64:
     """The rows of sends that repeat an earlier send with the same id, sender and receiver."""
-    messages, process = order.messages, order.trace.process
+    messages = order.messages
+    process = order.trace.process
     rows = messages.sends
     times = np.bincount(messages.identity[rows], minlength=1)
     rows = rows[times[messages.identity[rows]] > 1]
     rows = rows[order_by(messages.identity[rows], process[rows], to[rows], order.program.index[rows])]
-    first, second = rows[:-1], rows[1:]
+    first = rows[:-1]
+    second = rows[1:]
     same = messages.identity[first] == messages.identity[second]
     again: Int64 = second[same & (process[first] == process[second]) & (to[first] == to[second])]
     return again

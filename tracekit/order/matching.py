@@ -182,7 +182,8 @@ def match(trace: Trace, program: ProgramOrder) -> Messages:
     if state.any():
         receives = np.flatnonzero((trace.kind == Kind.RECEIVE) & (identity >= 0))
         sent = state[identity[receives]]
-        ambiguous, resent = receives[sent == loops.AMBIGUOUS], receives[sent == loops.RESENT]
+        ambiguous = receives[sent == loops.AMBIGUOUS]
+        resent = receives[sent == loops.RESENT]
         _prefer_addressed(trace, program, identity, resent, send_of)
     return Messages(trace, send_of, identity, ambiguous, resent)
 
@@ -193,11 +194,13 @@ def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
         return np.full(n, -1, np.int64), 0
     if column.texts is not None:
         return column.values.astype(np.int64), len(column.texts)
-    values, dense = column.values, np.empty(n, np.int64)
+    values = column.values
+    dense = np.empty(n, np.int64)
     valid = np.empty(0, np.bool_) if column.valid is None else column.valid
     loops = kernels("order", work=n)
     extents = parallel_map(lambda rows: loops.extent(values[rows], valid[rows]), slices(n))
-    low, high = int(min(low for low, _ in extents)), int(max(high for _, high in extents))
+    low = int(min(low for low, _ in extents))
+    high = int(max(high for _, high in extents))
     if high - low < 4 * n + 1024:
         parallel_map(lambda rows: loops.dense(values[rows], valid[rows], low, dense[rows]), slices(n))
         return dense, max(high - low + 1, 0)
@@ -227,7 +230,9 @@ def _prefer_addressed(
     peer = trace.get("peer")
     if peer is None or not len(receives):
         return
-    to, index, wide = trace.process_codes(peer), program.index, len(trace.processes) + 2
+    to = trace.process_codes(peer)
+    index = program.index
+    wide = len(trace.processes) + 2
     sends = np.flatnonzero((trace.kind == Kind.SEND) & isin(identity, identity[receives]))
     sends = sends[order_by(index[sends])]
     keys, first = np.unique(identity[sends] * wide + to[sends] + 2, return_index=True)
@@ -256,8 +261,11 @@ def _match_by_position(trace: Trace, program: ProgramOrder) -> Messages:
     Events without a known peer match nothing. Nor do those whose position is unknown because earlier events of their
     process may be missing.
     """
-    n, processes, doubtful = len(trace), len(trace.processes), 0
-    send_of, none = np.full(n, -1, np.int64), np.empty(0, np.int64)
+    n = len(trace)
+    processes = len(trace.processes)
+    doubtful = 0
+    send_of = np.full(n, -1, np.int64)
+    none = np.empty(0, np.int64)
     peer = trace.get("peer")
     if peer is not None:
         codes = trace.process_codes(peer).astype(np.int64)
@@ -265,7 +273,8 @@ def _match_by_position(trace: Trace, program: ProgramOrder) -> Messages:
         known = program.index[rows] < _whole_until(trace, program, codes)[trace.process[rows]]
         doubtful = int(trace.is_kind(Kind.SEND, Kind.RECEIVE)[rows[~known]].sum())
         rows = rows[known]
-        sends, receives = rows[trace.kind[rows] == Kind.SEND], rows[trace.kind[rows] == Kind.RECEIVE]
+        sends = rows[trace.kind[rows] == Kind.SEND]
+        receives = rows[trace.kind[rows] == Kind.RECEIVE]
         sends, sent = _number_on_channel(sends, trace.process[sends].astype(np.int64) * processes + codes[sends], n)
         receives, received = _number_on_channel(receives, codes[receives] * processes + trace.process[receives], n)
         _, here, there = np.intersect1d(sent, received, assume_unique=True, return_indices=True)
@@ -282,7 +291,8 @@ def _whole_until(trace: Trace, program: ProgramOrder, peer: NDArray[np.int64]) -
     until = np.diff(program.starts)
     if trace.set_aside.describe_relevant(lambda name: name in ("seq", "peer")) or trace.set_aside.losses.count:
         return np.zeros_like(until)
-    rows, step = program.rows, program.steps(trace)
+    rows = program.rows
+    step = program.steps(trace)
     nameless = trace.is_kind(Kind.SEND, Kind.RECEIVE)[rows] & (peer[rows] == NOBODY)
     doubts = rows[(step != 1) | nameless]
     np.minimum.at(until, trace.process[doubts], program.index[doubts])

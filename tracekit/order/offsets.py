@@ -53,12 +53,15 @@ class Offsets:
 
 def offsets_of(order: HappensBefore) -> Offsets | None:
     """The bounds that messages give; None if no constant offsets fit them. O(messages + processes^3)."""
-    trace, edges, time = order.trace, order.edges(), order.trace.get("time_ns")
+    trace = order.trace
+    edges = order.edges()
+    time = order.trace.get("time_ns")
     if time is None or time.values.dtype != np.int64:
         return None
     usable = time.present & (np.abs(time.values) < UNBOUNDED)
     timed = usable[edges.sources] & usable[edges.targets]
-    sources, targets = edges.sources[timed], edges.targets[timed]
+    sources = edges.sources[timed]
+    targets = edges.targets[timed]
     involved, ends = factorize(trace.process[np.append(sources, targets)].astype(np.int64))
     if len(involved) > MAX_PROCESSES:
         return None

@@ -84,7 +84,8 @@ class Detection:
         """
         if self.cut is None:
             return {}
-        trace, order = self.cut.order.trace, self.cut.order
+        trace = self.cut.order.trace
+        order = self.cut.order
         out = {}
         for p, (process, count) in enumerate(zip(trace.processes, self.cut.counts.tolist(), strict=True)):
             rows = order.program.of_process(p)[:count]
@@ -437,7 +438,9 @@ def _unavoidable(events: _Events, conjunction: Conjunction) -> NDArray[np.int64]
 
 def _runs(events: _Events, conjunction: Conjunction) -> tuple[NDArray[np.int64], NDArray[np.int64], NDArray[np.int64]]:
     """The first and last state of each maximal run in which a condition holds, and where each process's runs begin."""
-    firsts, lasts, starts = [np.empty(0, np.int64)], [np.empty(0, np.int64)], [0]
+    firsts = [np.empty(0, np.int64)]
+    lasts = [np.empty(0, np.int64)]
+    starts = [0]
     for p in range(len(events.starts) - 1):
         if p in conjunction:
             change = np.flatnonzero(np.diff(conjunction[p], prepend=False, append=False))

@@ -39,7 +39,8 @@ class ProgramOrder:
     @classmethod
     def of(cls, trace: Trace) -> ProgramOrder:
         """Sorts the events. O(n) if each process's rows are already in order, else O(n log n)."""
-        n, processes = len(trace), len(trace.processes)
+        n = len(trace)
+        processes = len(trace.processes)
         starts = np.zeros(processes + 1, np.int64)
         loops = kernels("order", work=n)
         status = loops.program_order(trace.process, trace.seq, starts)
@@ -73,7 +74,8 @@ class ProgramOrder:
         chosen: shape (n,). Returns where each process begins, shape (processes + 1,); the chosen rows; and for each
             event an index into those, or -1.
         """
-        starts, last = np.zeros(len(self.starts), np.int64), np.empty(len(process), np.int32)
+        starts = np.zeros(len(self.starts), np.int64)
+        last = np.empty(len(process), np.int32)
         events = np.empty(int(np.count_nonzero(chosen)), np.int64)
         kernels("order", work=len(process)).last_of(self.walk, process, chosen, starts, events, last)
         return starts, events, last
@@ -99,7 +101,8 @@ class ProgramOrder:
         """
         if self.counted:
             return np.empty(0, np.int64)
-        after, before = self.rows[1:], self.rows[:-1]
+        after = self.rows[1:]
+        before = self.rows[:-1]
         rows = after[(trace.process[after] == trace.process[before]) & (trace.seq[after] == trace.seq[before])]
         return np.sort(rows[trace.kind[rows] != Kind.FAULT])
 

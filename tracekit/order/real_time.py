@@ -109,7 +109,9 @@ def _has_messages(trace: Trace) -> bool:
 
 def _messages_refute_one_clock(order: HappensBefore, processes: Int64) -> bool:
     """Whether messages lead from an event of these processes to one with an earlier timestamp."""
-    trace, edges, time = order.trace, order.edges(), order.trace.get("time_ns")
+    trace = order.trace
+    edges = order.edges()
+    time = order.trace.get("time_ns")
     if time is None or time.values.dtype != np.int64:
         return False
     timed = time.present[edges.sources] & time.present[edges.targets]
@@ -137,7 +139,8 @@ def _latest_reading_received(order: HappensBefore, edges: Edges, reading: Int64,
     lamport = order.clocks[receive]
     ordered = np.flatnonzero(lamport > 0)  # A receive on or after a cycle has no Lamport timestamp.
     ordered = ordered[order_by(lamport[ordered])]
-    sources, receive = edges.sources[ordered], receive[ordered]
+    sources = edges.sources[ordered]
+    receive = receive[ordered]
     sent = np.append(reading[counted], NO_READING)[last_counted[sources]]
     previous = np.where(receive > order.starts[process[order.receives[receive]]], receive - 1, -1)
     before_send = order.last_receive[sources].astype(np.int64)

@@ -58,13 +58,18 @@ class Contradictions:
         """
         column = trace.lists("vclock")
         assert column is not None and isinstance(column.items, Column), "asked only where vectors are recorded"
-        offsets, values, n = column.offsets, column.items.values, len(trace)
+        offsets = column.offsets
+        values = column.items.values
+        n = len(trace)
         loops = kernels("recovery", work=len(values) + n)
         present = with_vectors(trace)
-        chain, starts = np.empty(n, np.int64), np.zeros(len(trace.processes) + 1, np.int64)
+        chain = np.empty(n, np.int64)
+        starts = np.zeros(len(trace.processes) + 1, np.int64)
         size = loops.chains(program.rows, trace.process, present, offsets, values, chain, starts)
-        chain, own = chain[:size], own_components(trace)
-        back, why = np.arange(size), np.zeros((size, 2), np.int64)
+        chain = chain[:size]
+        own = own_components(trace)
+        back = np.arange(size)
+        why = np.zeros((size, 2), np.int64)
         known_from = _known_from(trace, chain, own[chain], ticks)
         closed = np.zeros(size, np.bool_)
         if len(trace.processes) > FEW_PROCESSES and values.min(initial=0) >= 0:
@@ -144,12 +149,17 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     """
     column = trace.lists("vclock")
     assert column is not None and isinstance(column.items, Column), "asked only where vectors are recorded"
-    offsets, values = column.offsets, column.items.values
-    processes, n = len(trace.processes), len(trace)
+    offsets = column.offsets
+    values = column.items.values
+    processes = len(trace.processes)
+    n = len(trace)
     loops = kernels("recovery", work=len(values) + n)
-    present, own = with_vectors(trace), own_components(trace)
+    present = with_vectors(trace)
+    own = own_components(trace)
     contradictions = Contradictions.of(trace, program)
-    chain, starts, known_from = contradictions.chain, contradictions.starts, contradictions.known_from
+    chain = contradictions.chain
+    starts = contradictions.starts
+    known_from = contradictions.known_from
     mine = own[chain]
     is_join = np.zeros(len(chain), np.bool_)
     count = loops.joins(chain, starts, known_from, offsets, values, is_join)
@@ -203,7 +213,8 @@ def _known_from(trace: Trace, chain: Int64, own: Int64, ticks: NDArray[np.bool_]
     before the event. Sends always tick. Any other kind of event may merely follow an unrecorded send, unless events of
     that kind are known to tick.
     """
-    kind, step = trace.kind[chain], np.diff(own, prepend=0)
+    kind = trace.kind[chain]
+    step = np.diff(own, prepend=0)
     step[np.diff(trace.process[chain], prepend=-1) != 0] = -1
     if ticks is None:
         kept, advanced = (np.bincount(kind[step == by], minlength=len(Kind)) for by in (0, 1))
@@ -263,7 +274,8 @@ def _edges(trace: Trace, program: ProgramOrder, joins: Int64, last_join: Int32, 
     at = trace.process[joins]
     firsts = np.flatnonzero(np.diff(at, prepend=-1))
     most = np.count_nonzero(vectors[1:] > vectors[:-1]) + np.count_nonzero(vectors[firsts])  # components that grew
-    sources, starts = np.empty(most, np.int64), np.zeros(len(joins) + 1, np.int64)
+    sources = np.empty(most, np.int64)
+    starts = np.zeros(len(joins) + 1, np.int64)
     loops = kernels("recovery", work=vectors.size)
     count = loops.covering(vectors, at, last_join, program.rows, program.starts, sources, starts)
     # A join knows strictly more than every join before it, so its components have a larger sum.

@@ -87,7 +87,9 @@ class Scope:
         # The events whose past lies in the cut form a prefix of each process, so bisection finds them.
         counts = np.zeros_like(cut.counts)
         for p, most in enumerate(cut.counts.tolist()):
-            begin, end, rows = 0, most, self.order.program.of_process(p)
+            begin = 0
+            end = most
+            rows = self.order.program.of_process(p)
             while begin < end:
                 middle = (begin + end + 1) // 2
                 inside = bool((self.frontiers(rows[middle - 1 : middle])[0] <= cut.counts).all())
@@ -114,7 +116,8 @@ class Scope:
             clocks.
         """
         processes = len(self.low.counts)
-        states, rows = [], []
+        states = []
+        rows = []
         for p, (low, high) in enumerate(zip(self.low.counts.tolist(), self.high.counts.tolist(), strict=True)):
             at = low + 1 + np.flatnonzero(changes[p][low + 1 : high + 1]) if p in changes else np.empty(0, np.int64)
             states.append(np.concatenate([[low], at]).astype(np.int64))

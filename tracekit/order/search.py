@@ -72,7 +72,8 @@ class Lattice:
         """
         states = [some.tolist() for some in self.relevant.states]
         level: set[Counts] = {(0,) * len(states)}
-        size, limit = 0, self.relevant.scope.limit
+        size = 0
+        limit = self.relevant.scope.limit
         while level:
             judged: list[tuple[Counts, bool]] = []
             for counts in sorted(level):

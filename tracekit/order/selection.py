@@ -43,7 +43,9 @@ class _EventBinder(Binder):
     """Treats the events as the states of one process, in which no value carries over."""
 
     def __init__(self, trace: Trace, text: str) -> None:
-        self.trace, self.text, self.unseen = trace, text, {}
+        self.trace = trace
+        self.text = text
+        self.unseen = {}
         kinds = pa.array([kind.label for kind in Kind])
         self.known = {
             "process": Column(trace.process, None, pa.array(trace.processes, pa.string())),

@@ -42,7 +42,8 @@ class Skew:
         def bound(declaration: Any) -> int:
             return int(np.clip(declaration["skew_ns"], 0, most)) if "skew_ns" in declaration else UNDECLARED
 
-        skew, domains = cls.uniform(trace, bound(trace.run.bounds)), dict[str, int]()
+        skew = cls.uniform(trace, bound(trace.run.bounds))
+        domains: dict[str, int] = {}
         for name, declaration in trace.run.clocks.items():
             code = trace.process_code(name)
             if code >= 0 and isinstance(declaration, dict):

@@ -92,7 +92,8 @@ class Family:
     def is_remote(self) -> Bool:
         """Shape (n,): the spans caused by another process, or by a network call from the same process."""
         parent = self.caused_by
-        caller, own = self.kind[parent], self.kind
+        caller = self.kind[parent]
+        own = self.kind
         called = (caller == SpanKind.CLIENT) & (own == SpanKind.SERVER)
         called |= (caller == SpanKind.PRODUCER) & (own == SpanKind.CONSUMER)
         remote: Bool = (parent >= 0) & (called | (self.place[parent] != self.place))
@@ -115,7 +116,8 @@ def roots(parent: Int64) -> tuple[Int64, Int64]:
     """The root above every node, and the node's depth. Nodes on or below a cycle become roots. O(n log depth)."""
     rows = np.arange(len(parent))
     for _ in range(2):
-        up, depth = np.where(parent >= 0, parent, rows), (parent >= 0).astype(np.int64)
+        up = np.where(parent >= 0, parent, rows)
+        depth = (parent >= 0).astype(np.int64)
         for _ in range(len(parent).bit_length() + 1):
             above = up[up]
             if np.array_equal(above, up):
@@ -132,7 +134,8 @@ def span_rows(trace: Trace) -> tuple[Int64, Int64]:
 
     Within a process, the k-th end with given ids belongs to the k-th start with those ids.
     """
-    starts, ends = np.flatnonzero(trace.named("span.start")), np.flatnonzero(trace.named("span.end"))
+    starts = np.flatnonzero(trace.named("span.start"))
+    ends = np.flatnonzero(trace.named("span.end"))
     rows = np.concatenate([starts, ends])
     ids = (text_codes(trace, name, rows) for name in ("span.trace", "span.id", "span.kind"))
     keys = np.split(combined(*ids, trace.process[rows].astype(np.int64)), [len(starts)])

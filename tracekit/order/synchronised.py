@@ -85,7 +85,8 @@ class Synchronised:
             for p, times in enumerate(self.times):
                 mine = np.flatnonzero(order.trace.process[rows] == p)
                 after = np.searchsorted(self.places[p], order.program.index[rows[mine]])
-                mine, after = mine[after < len(times)], after[after < len(times)]
+                mine = mine[after < len(times)]
+                after = after[after < len(times)]
                 wrong = np.flatnonzero(latest[mine] > times[after] + self.skew_ns)
                 if len(wrong):
                     row = int(order.program.of_process(p)[self.places[p][after[wrong[0]]]])
@@ -122,7 +123,8 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
     readings = column.values[column.present]
     if not 0 <= skew_ns < READING_LIMIT or bool(((readings >= READING_LIMIT) | (readings <= -READING_LIMIT)).any()):
         return Statement(Why.UNSUPPORTED, f"readings of {clock} and the skew must be below 2^62 ns")
-    places, times = [], []
+    places = []
+    times = []
     for p, name in enumerate(trace.processes):
         rows = order.program.of_process(p)[: 0 if name == NEMESIS else None]
         place = np.flatnonzero(column.present[rows])

@@ -128,7 +128,8 @@ class _Network:
         This is the case for the minimum of messages in flight, where few events could be merged.
         """
         gain = np.maximum(self.weights, 0)
-        once, share = np.zeros(len(gain), np.bool_), np.zeros(len(gain), np.int64)
+        once = np.zeros(len(gain), np.bool_)
+        share = np.zeros(len(gain), np.int64)
         once[self.targets] = True
         if bool((gain[~once] > 0).any()):
             return False
@@ -144,24 +145,28 @@ def _closure(weights: Int64, sources: Int64, targets: Int64, ends: float) -> NDA
     reach. ends: the deadline, on the monotonic clock.
     """
     count = len(weights)
-    supply, demand = np.maximum(weights, 0), np.maximum(-weights, 0)
+    supply = np.maximum(weights, 0)
+    demand = np.maximum(-weights, 0)
     if sum(supply.tolist()) > UNBOUNDED:
         why = "the numbers to be added are too large for the minimum cut (their sum exceeds 2^62)"
         return Statement(Why.UNSUPPORTED, why)
     apart = (sources >= 0) & (sources != targets)
     arcs = unique(targets[apart] * count + sources[apart])
-    tails, heads = arcs // count, arcs % count
+    tails = arcs // count
+    heads = arcs % count
     order = order_by(np.concatenate([tails, heads]))
     starts = np.zeros(count + 1, np.int64)
     np.cumsum(np.bincount(np.concatenate([tails, heads]), minlength=count), out=starts[1:])
     place = inverse_permutation(order)
-    heads, twin = np.concatenate([heads, tails])[order], place[(order + len(arcs)) % max(len(order), 1)]
+    heads = np.concatenate([heads, tails])[order]
+    twin = place[(order + len(arcs)) % max(len(order), 1)]
     room = np.where(order < len(arcs), UNBOUNDED, 0)
     level = np.empty(count, np.int64)
     loops = kernels("flow", work=16 * (len(order) + count))
     steps = STEPS_PER_TURN + count
     while loops.distances(starts, heads, room, supply, demand, level):
-        cursor, done = starts[:-1].copy(), False
+        cursor = starts[:-1].copy()
+        done = False
         while not done:
             if time.monotonic() > ends:
                 why = f"time ran out before all {count:,} groups of events were examined; try a window"
@@ -173,16 +178,21 @@ def _closure(weights: Int64, sources: Int64, targets: Int64, ends: float) -> NDA
 
 def _of_events(scope: Scope, levels: Levels) -> _Network:
     """The network of all events of the scope, and the messages between them."""
-    order, low, high = scope.order, scope.low.counts, scope.high.counts
+    order = scope.order
+    low = scope.low.counts
+    high = scope.high.counts
     starts = np.concatenate([[0], np.cumsum(high - low)]).astype(np.int64)
     weights = np.zeros(int(starts[-1]), np.int64)
     for p, level in levels.items():
         weights[starts[p] : starts[p + 1]] = np.diff(level[low[p] : high[p] + 1])
-    edges, process, index = order.edges(), order.trace.process, order.program.index
+    edges = order.edges()
+    process = order.trace.process
+    index = order.program.index
     at = process[edges.targets]
     inside = (order.last_receive[edges.targets] < order.ordered[at]) & (index[edges.targets] < high[at])
     inside &= index[edges.sources] >= low[process[edges.sources]]
-    sources, targets = edges.sources[inside], edges.targets[inside]
+    sources = edges.sources[inside]
+    targets = edges.targets[inside]
     places = [starts[process[rows]] + index[rows] - low[process[rows]] for rows in (sources, targets)]
     return _Network(scope, weights, starts, places[0], places[1])
 
@@ -198,7 +208,8 @@ def _of_relevant_events(scope: Scope, levels: Levels) -> _Network | Statement:
     process = np.repeat(np.arange(len(relevant.starts) - 1), np.diff(relevant.starts))
     targets, p = np.nonzero(relevant.needs > before)
     apart = p != process[targets]
-    targets, p = targets[apart], p[apart]
+    targets = targets[apart]
+    p = p[apart]
     sources = relevant.starts[p] + relevant.needs[targets, p] - 1
     return _Network(scope, _weights(relevant, levels), relevant.starts, sources, targets, relevant)
 
@@ -220,9 +231,11 @@ def between(scope: Scope, condition: Sum, low: Cut, high: Cut) -> Cut | Statemen
     relevant = scope.relevant({p: changed(level) for p, level in condition.levels.items()})
     if isinstance(relevant, str):
         return relevant
-    first, second = relevant.counts_of(low), relevant.counts_of(high)
+    first = relevant.counts_of(low)
+    second = relevant.counts_of(high)
     both = np.minimum(first, second)
-    weights, place = _weights(relevant, condition.levels), relevant.needs.sum(axis=1, dtype=np.int64)
+    weights = _weights(relevant, condition.levels)
+    place = relevant.needs.sum(axis=1, dtype=np.int64)
     process = np.repeat(np.arange(len(both)), np.diff(relevant.starts))
     index = np.arange(len(weights)) - relevant.starts[process]
     for end in (first, second):

@@ -38,7 +38,8 @@ MAX_TOTAL_BYTES = 1 << 34
 """Maximum size of a recording, so that a forgotten receiver does not fill the disk."""
 LINGER_S = 10.0
 """How long a client may keep sending after its request was refused."""
-PROTOBUF, JSON = "application/x-protobuf", "application/json"
+PROTOBUF = "application/x-protobuf"
+JSON = "application/json"
 OTHER_SIGNALS = ("/v1/metrics", "/v1/logs")
 """These are acknowledged and dropped. SDKs send them to the same endpoint, and would log every refusal."""
 INVALID = (
@@ -82,10 +83,16 @@ class Receiver(ThreadingHTTPServer):
                 "TK243", "cannot listen for spans", at=f"127.0.0.1:{port}", found=error.strerror,
                 help="stop the collector that uses this port, or let --port 0 choose a free one",
             ) from None  # fmt: skip
-        self.path, self.endpoint = path, f"http://127.0.0.1:{self.server_port}"
-        self.spans, self.refused, self.reason = 0, 0, ""
-        self.full, self.decoding = False, threading.Lock()
-        self._lock, self._size, self._stopped = threading.Lock(), 0, False
+        self.path = path
+        self.endpoint = f"http://127.0.0.1:{self.server_port}"
+        self.spans = 0
+        self.refused = 0
+        self.reason = ""
+        self.full = False
+        self.decoding = threading.Lock()
+        self._lock = threading.Lock()
+        self._size = 0
+        self._stopped = False
         self._has_lost_spans = self._is_marked = False
 
     def __enter__(self) -> Self:
@@ -122,7 +129,8 @@ class Receiver(ThreadingHTTPServer):
     def note_refusal(self, reason: str, loses_spans: bool) -> None:
         """Counts a refused request."""
         with self._lock:
-            self.refused, self.reason = self.refused + 1, reason
+            self.refused = self.refused + 1
+            self.reason = reason
             self._has_lost_spans |= loses_spans
             self._mark_loss()
 
@@ -149,7 +157,8 @@ class _Handler(LocalHandler):
     disable_nagle_algorithm = True
 
     def do_POST(self) -> None:  # noqa: N802
-        path, encoding = self.path.partition("?")[0], self.headers.get("Content-Encoding", "")
+        path = self.path.partition("?")[0]
+        encoding = self.headers.get("Content-Encoding", "")
         try:
             body = self._body()
             if path == "/v1/traces":
@@ -160,9 +169,11 @@ class _Handler(LocalHandler):
         except _Refusal as refusal:
             status, reason = refusal.args
         except MemoryError:
-            status, reason = HTTPStatus.REQUEST_ENTITY_TOO_LARGE, "the request does not fit in memory"
+            status = HTTPStatus.REQUEST_ENTITY_TOO_LARGE
+            reason = "the request does not fit in memory"
         except INVALID:
-            status, reason = HTTPStatus.BAD_REQUEST, "the body is not a valid export request"
+            status = HTTPStatus.BAD_REQUEST
+            reason = "the body is not a valid export request"
         else:
             self._respond(HTTPStatus.OK, Empty())
             return
@@ -237,7 +248,9 @@ def _decompress(body: bytes, encoding: str) -> bytes:
         raise _Refusal(HTTPStatus.UNSUPPORTED_MEDIA_TYPE, "the compression must be gzip, deflate or none")
     if body.startswith(b"\x1f\x8b"):
         with gzip.open(io.BytesIO(body)) as members:
-            data, complete = members.read(MAX_REQUEST_BYTES + 1), True  # It raises an error for incomplete data.
+            # It raises an error for incomplete data.
+            data = members.read(MAX_REQUEST_BYTES + 1)
+            complete = True
     else:
         stream = zlib.decompressobj()
         data = stream.decompress(body, MAX_REQUEST_BYTES + 1)

@@ -48,7 +48,9 @@ class Call:
     """The call ``client.method(key, *arguments)``, with the `f` and `value` that the history records for it."""
 
     def __init__(self, method: str, key: str, *arguments: Any) -> None:
-        self.method, self.key, self.arguments = method, key, arguments
+        self.method = method
+        self.key = key
+        self.arguments = arguments
         self.f = method.partition("_")[0]  # read_list is a read
         self.value = arguments[0] if len(arguments) == 1 else list(arguments) or None
 

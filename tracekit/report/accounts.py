@@ -11,7 +11,9 @@ from tracekit.base.statements import facts_of
 from tracekit.base.words import clean, count, listed
 from tracekit.trace.accounts import DRAFTED, UNMATCHED, Account, Shape, joint_uses
 
-SHOWN_SHAPES, SHOWN_HARMLESS, SHOWN_INPUTS = 3, 10, 3
+SHOWN_SHAPES = 3
+SHOWN_HARMLESS = 10
+SHOWN_INPUTS = 3
 MIN_LIKENESS = 0.3
 """Lines with less of a template's words are listed only on request."""
 

@@ -53,7 +53,8 @@ class Divergence:
     """
 
     def __init__(self, runs: tuple[Execution, Execution], names: tuple[str, str]) -> None:
-        self.runs, self.names = runs, names
+        self.runs = runs
+        self.names = names
         common = common_beginning(runs[0].happens_before, runs[1].happens_before)
         self.common = {name: common.get(name, 0) for run in runs for name in run.trace.processes if name != NEMESIS}
         self.total = sum(common.values())

@@ -14,7 +14,8 @@ if TYPE_CHECKING:
 
 def explanation_text(explanation: Explanation, width: int = 100, style: Style = plain) -> str:
     """The event, whether it is allowed, the reasons, and the part of the order that they mention."""
-    subject, check = explanation.subject, clean(explanation.check)
+    subject = explanation.subject
+    check = clean(explanation.check)
     lines = [_line(subject, len(subject.event)), ""]
     if explanation.violation is not None:
         lines += [f"{style('VIOLATED', 'violated')}   {check}", ""]

@@ -76,7 +76,8 @@ def tally(required: Sequence[CheckResult]) -> str:
     if not judged:
         return "no required check found anything to examine"
     verdicts = [check.verdict for check in judged]
-    violated, undecided = verdicts.count(Verdict.VIOLATED), verdicts.count(Verdict.UNKNOWN)
+    violated = verdicts.count(Verdict.VIOLATED)
+    undecided = verdicts.count(Verdict.UNKNOWN)
     checks = count(len(judged), "required check")
     if violated:
         return f"{violated} of {checks} violated" + (f", {undecided} unknown" if undecided else "")

@@ -18,7 +18,8 @@ def listing(execution: Execution, rows: Rows) -> str:
 
     If there are more than `SHOWN` events, consecutive events of a process share a line.
     """
-    trace, times = execution.trace, seconds(execution.trace)
+    trace = execution.trace
+    times = seconds(execution.trace)
     first, last = (rows, rows) if len(rows) <= SHOWN else _consecutive_groups(execution, rows)
     order = execution.happens_before.linearized(first) if times is None else first[order_by(times.values[first])]
     ends = dict(zip(first.tolist(), last.tolist(), strict=True))
@@ -26,7 +27,8 @@ def listing(execution: Execution, rows: Rows) -> str:
     lines = []
     for row in order[:SHOWN].tolist():
         time = "" if times is None else f"{times.values[row]:>10,.3f} s  " if times.present[row] else " " * 14
-        text, end = execution.text(row), ends[row]
+        text = execution.text(row)
+        end = ends[row]
         if end != row:
             more = int(execution.program_order.index[end] - execution.program_order.index[row])
             text += f", and {count(more, 'more event')} up to {trace.event(end)}"
@@ -39,7 +41,8 @@ def listing(execution: Execution, rows: Rows) -> str:
 
 def _consecutive_groups(execution: Execution, rows: Rows) -> tuple[Rows, Rows]:
     """The first and last event of each maximal group of consecutive events of one process."""
-    process, position = execution.trace.process, execution.program_order.index
+    process = execution.trace.process
+    position = execution.program_order.index
     ordered = rows[order_by(process[rows], position[rows])]
     begins = (np.diff(process[ordered], prepend=-1) != 0) | (np.diff(position[ordered], prepend=-1) != 1)
     starts = np.flatnonzero(begins)

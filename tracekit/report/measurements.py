@@ -35,7 +35,8 @@ def measured(result: RunResult, verbose: bool = False) -> list[tuple[str, str]]:
     facts += [*_ladder(result), *_undecided_reasons(result.checks, verbose)]
     for c in _off_the_ladder(result):
         number = count(c.violations_total, "violation") if c.violations_total else ""
-        verdict, detail = "holds" if c.verdict is Verdict.HOLDS else "is violated", number or extent([c])
+        verdict = "holds" if c.verdict is Verdict.HOLDS else "is violated"
+        detail = number or extent([c])
         facts.append((_family(c), f"{c.check.partition('.')[2]} {verdict}" + (f" ({detail})" if detail else "")))
     families = list(dict.fromkeys(family for family, _ in facts))
     return sorted(dict.fromkeys(facts), key=lambda f: families.index(f[0]))  # Several checks may report the same fact.

@@ -66,7 +66,8 @@ def _bin(column: Column, name: str, columns: int, *, seconds: bool) -> tuple[NDA
     present = column.present
     if not present.any():
         return np.full(len(column), -1, np.int64), name, "no events"
-    low, high = int(column.values[present].min()), int(column.values[present].max())
+    low = int(column.values[present].min())
+    high = int(column.values[present].max())
     share = (column.values.astype(np.float64) - low) / max(high - low, 1)
     bins = np.where(present, np.clip(share * columns, 0, columns - 1), -1).astype(np.int64)
     if seconds:

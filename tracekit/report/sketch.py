@@ -11,10 +11,14 @@ from tracekit.base.words import clean
 from tracekit.execution import Execution
 from tracekit.results import Step, Violation
 
-WIDTH, NAMES, LANE, RADIUS = 720, 110, 34, 10
-"""Sizes in pixels."""
+# Sizes in pixels.
+WIDTH = 720
+NAMES = 110
+LANE = 34
+RADIUS = 10
 MAX_STEPS = 24
-BLUE, RED = "#2f6fb7", "#c9372c"
+BLUE = "#2f6fb7"
+RED = "#c9372c"
 
 
 def sketch(violation: Violation, execution: Execution | None) -> str:
@@ -58,7 +62,8 @@ def _mark(number: int, text: str, left: int, right: int, y: int, colour: str) ->
 
 def _intervals(steps: Sequence[Step], execution: Execution) -> list[tuple[int, int]]:
     """The start and end of each step's operation. Empty unless every step is a distinct operation."""
-    operations, chosen = execution.operations, []
+    operations = execution.operations
+    chosen = []
     for step in steps:
         row = execution.trace.find(step.event)
         own = np.flatnonzero(((operations.invoke == row) | (operations.completion == row)) & (operations.invoke >= 0))

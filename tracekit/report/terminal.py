@@ -156,7 +156,8 @@ def _labelled_block(label: str, texts: Iterable[str], width: int, to_paste: Cont
 
 def _head(result: RunResult, width: int) -> str:
     trace = result.trace
-    events, name = count(trace.events, "event"), trace.path.replace(os.sep, "/").rpartition("/")[2] or "trace"
+    events = count(trace.events, "event")
+    name = trace.path.replace(os.sep, "/").rpartition("/")[2] or "trace"
     title = clean(f"{name}   {trace.title}")
     fits = len(title) + len(events) + 3 <= width
     lines = [f"{title}{events:>{width - len(title)}}"] if fits else wrapped(f"{title}   {events}", width)
@@ -211,7 +212,8 @@ def _measurements_block(result: RunResult, width: int) -> str:
     facts = measured(result, verbose=True)
     if not facts:
         return ""
-    lines, before = [f"{'MEASURED':<{LABEL}}these do not affect the verdict"], ""
+    lines = [f"{'MEASURED':<{LABEL}}these do not affect the verdict"]
+    before = ""
     for family, fact in facts:
         first, *rest = wrapped(clean(fact), width - FAMILY - 4)
         lines.append(f"  {family if family != before else '':<{FAMILY - 1}} {first}")
@@ -222,7 +224,8 @@ def _measurements_block(result: RunResult, width: int) -> str:
 
 def _assumptions_block(result: RunResult, verbose: bool, width: int) -> str:
     """The assumptions behind the verdicts, and the command that the trace says produced it."""
-    blocks, is_quiet = [], bool(result) and not verbose
+    blocks = []
+    is_quiet = bool(result) and not verbose
     if result.trace.accounts:
         dismissals = {shape.dismiss for account in result.trace.accounts for shape in account.shapes}
         lines = describe_accounts(result.trace.accounts, verbose, 2 if is_quiet else SHOWN_INPUTS)

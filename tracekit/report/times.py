@@ -28,14 +28,19 @@ class Times:
 
     def __init__(self, execution: Execution) -> None:
         trace = execution.trace
-        self.label, self.unit, self.name = "position in the file", "", ""
+        self.label = "position in the file"
+        self.unit = ""
+        self.name = ""
         self.values: Rows = np.arange(len(trace))
         self.present = np.ones(len(trace), np.bool_)
         for name, label, unit in self.COLUMNS:
             column = trace.get(name)
             if column is not None and column.texts is None and bool(column.present.any()):
-                self.label, self.unit, self.name = label, unit, name
-                self.values, self.present = column.values.astype(np.int64), column.present
+                self.label = label
+                self.unit = unit
+                self.name = name
+                self.values = column.values.astype(np.int64)
+                self.present = column.present
                 break
         known = self.values[self.present]
         self.origin = int(known.min()) if len(known) else 0

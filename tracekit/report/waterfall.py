@@ -28,7 +28,8 @@ def waterfalls(result: RunResult, width: int, style: Style = plain) -> list[str]
 
 def waterfall(picture: Mapping[str, Any], width: int, style: Style = plain) -> list[str]:
     """One line per span, with its self time: ``  shop POST /pay      ███████      70 ms``."""
-    spans, total_ns = picture["spans"], max(int(picture["took"]), 1)
+    spans = picture["spans"]
+    total_ns = max(int(picture["took"]), 1)
     names = [_shorten_name("  " * min(span["depth"], 8) + clean(span["name"])) for span in spans]
     indent = max(map(len, names)) + 4
     room = max(width - indent - 20, 10)

@@ -112,7 +112,9 @@ def _with_number(read: Operation) -> Operation:
 def _operation(call: Call, model: str | None) -> Operation:
     if "arguments" in call.unrecordable:
         raise call.error_of(call.unrecordable["arguments"], f"use numbers, strings, lists and dicts, or {BY_HAND}")
-    f, outcome, answer = call.f, call.outcome, call.answer
+    f = call.f
+    outcome = call.outcome
+    answer = call.answer
     builtin = not call.literal and (model is None or model in MODELS)
     if builtin:
         f = ALIASES.get(f, f)
@@ -120,7 +122,8 @@ def _operation(call: Call, model: str | None) -> Operation:
         key, values = _key_and_values(call, f, model)
         f, outcome, answer = _meaning(call, f, model)
     else:
-        key, values = call.arguments.get("key"), [value for name, value in call.arguments.items() if name != "key"]
+        key = call.arguments.get("key")
+        values = [value for name, value in call.arguments.items() if name != "key"]
     if "answer" in call.unrecordable and not (builtin and f in (*WRITES, *COUNTING, "delete", "acquire", "release")):
         raise call.error_of(f"{call.unrecordable['answer']} as its result", BY_HAND)
     value = values[0] if len(values) == 1 else values or None
@@ -128,7 +131,8 @@ def _operation(call: Call, model: str | None) -> Operation:
 
 
 def _key_and_values(call: Call, f: str, model: str | None) -> tuple[Any, list[Any]]:
-    names, given = list(call.arguments), list(call.arguments.values())
+    names = list(call.arguments)
+    given = list(call.arguments.values())
     if f == "transfer":
         return None, given
     if f == "cas" and names and names[-1].startswith(("old", "expect", "prev")):

@@ -29,7 +29,8 @@ from tracekit.history.intervals import Outcome
 from tracekit.record.clients import Rejected, describe_error
 
 Place = tuple[str | None, int | None]
-REDIS, MEMCACHED = "redis", "memcached"
+REDIS = "redis"
+MEMCACHED = "memcached"
 UNNAMED = re.compile(r"(Thread|Task|Dummy|ThreadPoolExecutor|asyncio)[-_]\d")
 """Python's default names. Their numbers depend on which tests ran before."""
 _CALLERS: weakref.WeakKeyDictionary[object, str] = weakref.WeakKeyDictionary()
@@ -108,7 +109,9 @@ class Journal:
         clients: dict[str, str] = {}
         used: Counter[str] = Counter()
         for index, entry in enumerate(self._entries()):
-            op, moment, unrecordable = entry.pop("op"), (index, entry.pop("time")), entry.pop("unrecordable", {})
+            op = entry.pop("op")
+            moment = (index, entry.pop("time"))
+            unrecordable = entry.pop("unrecordable", {})
             if "caller" in entry:
                 identity, name = entry.pop("caller")
                 if identity not in clients:
@@ -152,7 +155,8 @@ class Journal:
 
     def _caller(self) -> tuple[str, str]:
         """The id and the name of the current task, or else thread."""
-        task, thread = None, threading.current_thread()
+        task = None
+        thread = threading.current_thread()
         with suppress(RuntimeError):
             task = asyncio.current_task()
         kind, name = ("task", task.get_name()) if task else ("thread", thread.name)

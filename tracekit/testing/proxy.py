@@ -20,8 +20,9 @@ NO_OPERATIONS = frozenset(
 WAITING = ("timeout", "deadline", "block", "blocking")
 """Parameters that say how long to wait, and not what to do."""
 
-PLAIN_WRITES, CONDITIONAL_WRITES = ("write", "put", "set"), ("setnx", "getset")
-"""A conditional write keeps its meaning if it is renamed to a plain one, whose response would not be checked."""
+# A conditional write keeps its meaning if it is renamed to a plain one, whose response would not be checked.
+PLAIN_WRITES = ("write", "put", "set")
+CONDITIONAL_WRITES = ("setnx", "getset")
 
 SILENT_BY_DEFAULT = ("set", "add", "replace", "append", "delete")
 """The methods to which pymemcache applies ``default_noreply``."""
@@ -55,7 +56,8 @@ class Proxy:
 
     def __call(self, name: str, f: str, *args: Any) -> Any:
         journal, client, names = self._tracekit
-        method, renamed = getattr(self.__wrapped__, name), names.get(name, f)
+        method = getattr(self.__wrapped__, name)
+        renamed = names.get(name, f)
         if renamed is None:
             return method(*args)
         return Method(method, renamed, journal, client).call(place_of(sys._getframe(2)), args, {})
@@ -133,8 +135,12 @@ class Method:
         self, function: Callable[..., Any], f: str, journal: Journal, client: str | None,
         *, store: str = "", noreply: bool = False,
     ) -> None:  # fmt: skip
-        self.function, self.f, self.journal, self.client = function, f, journal, client
-        self.store, self.noreply = store, noreply
+        self.function = function
+        self.f = f
+        self.journal = journal
+        self.client = client
+        self.store = store
+        self.noreply = noreply
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
         place = place_of(sys._getframe(1))

@@ -141,7 +141,8 @@ class Recording:
     @contextmanager
     def operation(self, f: str, key: Any = None, value: Any = None) -> Iterator[Pending]:
         """Records a block as one operation. If it raises anything but `Rejected`, its outcome is unknown."""
-        pending, place = Pending(), place_of(sys._getframe(2))
+        pending = Pending()
+        place = place_of(sys._getframe(2))
         op = self._journal.invoke(None, f, {"key": key, "value": value}, place, literal=True)
         try:
             yield pending
@@ -198,7 +199,8 @@ class Recording:
         """Checks the calls so far. Raises `CheckFailed` unless the run holds, and also if no call has succeeded."""
         self._close_recorders()
         self._checked_bytes = self._size
-        trace, settings = self.trace(), self._settings.copy()
+        trace = self.trace()
+        settings = self._settings.copy()
         settings.pop("lines", None)  # The logs have been read.
         if "model" in settings and not all(call.literal for call in self._journal.calls()):
             settings["model"] = with_counts(settings["model"])

@@ -81,7 +81,8 @@ def _without_options(call: Call, end_ns: int) -> Call:
         ):
             step = f"let the key live longer than the test, or omit {name}"
             raise call.error_of("the key may have expired during the test, which no built-in model allows", step)
-    f, answer = call.f, call.answer
+    f = call.f
+    answer = call.answer
     if options.get("nx") or options.get("xx"):
         f = "setnx" if options.get("nx") else "replace"
         # With GET, the response is the old value, which shows whether the key existed.

@@ -9,8 +9,9 @@ from typing import Any
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import facts_of
 
-DRAFTED, UNREAD = "drafted", "an unknown format"
-"""The reader in the account of a log that was read with a draft, and of one that nothing could read."""
+# The reader in the account of a log that was read with a draft, and of one that nothing could read.
+DRAFTED = "drafted"
+UNREAD = "an unknown format"
 NEAR = "the line nearly matches a template"
 GLUED = "templates match two parts of the line"
 """The reasons for which a line of a described log is skipped."""

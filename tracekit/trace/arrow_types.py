@@ -56,7 +56,8 @@ def as_strings(array: pa.Array) -> pa.Array:
 
 
 def _wanted(name: str, kind: pa.DataType) -> pa.DataType | None:
-    types, field = pa.types, FIELD.get(name)
+    types = pa.types
+    field = FIELD.get(name)
     if field is None:
         return None
     if name in INSTANTS and (types.is_timestamp(kind) or types.is_duration(kind)) and kind.unit != "ns":
@@ -89,7 +90,8 @@ def _is_binary(kind: pa.DataType) -> bool:
 
 def plain(array: pa.Array) -> pa.Array:
     """Converts bytes and UUIDs to strings, and decimals to integers or to strings that keep every digit."""
-    kind, types = array.type, pa.types
+    kind = array.type
+    types = pa.types
     if not _is_unusual(kind):
         return array
     if hasattr(kind, "storage_type"):
@@ -111,7 +113,8 @@ def plain(array: pa.Array) -> pa.Array:
 
 
 def _plain_members(array: pa.Array) -> pa.Array:
-    kind, absent = array.type, array.is_null()
+    kind = array.type
+    absent = array.is_null()
     if pa.types.is_struct(kind):
         return pa.StructArray.from_arrays([*map(plain, array.flatten())], [field.name for field in kind], mask=absent)
     if pa.types.is_map(kind):

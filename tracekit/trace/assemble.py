@@ -95,7 +95,8 @@ def assemble(
     good = None
     if bad.any():
         good = np.flatnonzero(~bad)
-        process, kind = process[good], kind[good]
+        process = process[good]
+        kind = kind[good]
         rest = {name: column.take(good) for name, column in rest.items()}
         seq = seq.take(good) if isinstance(seq, Column) else None
     return Trace(

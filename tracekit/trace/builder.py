@@ -101,7 +101,8 @@ class TraceBuilder:
 
     def _column_error(self, name: str, rows: list[int], values: list[Any], at: str) -> TracekitError:
         """Returns the error for the first value that a column cannot hold, found by bisection. O(n log n)."""
-        good, bad = 0, len(values)
+        good = 0
+        bad = len(values)
         while bad - good > 1:
             middle = (good + bad) // 2
             try:
@@ -109,7 +110,8 @@ class TraceBuilder:
                 good = middle
             except _CONVERSION_ERRORS:
                 bad = middle
-        value, first = values[good], values[0]
+        value = values[good]
+        first = values[0]
         found = f"{_quote(value)} ({type(value).__name__})"
         if good and type(value) is not type(first):
             found += f", after {_quote(first)} ({type(first).__name__}) at event {rows[0]}"

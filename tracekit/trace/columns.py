@@ -71,7 +71,9 @@ class Column:
         values = stored.unwidened() if isinstance(stored, Packed) else stored
         if self.stored_valid is None:
             return values.take(rows).astype(kind, copy=False)
-        numbers, at = np.full(len(rows), -1, kind), np.flatnonzero(self.present.take(rows))  # Usually few.
+        # Usually few.
+        numbers = np.full(len(rows), -1, kind)
+        at = np.flatnonzero(self.present.take(rows))
         numbers[at] = values.take(rows.take(at))
         return numbers
 
@@ -92,8 +94,10 @@ class Column:
 
     def differs(self, first: NDArray[Any], second: NDArray[Any]) -> Bool:
         """Returns which pairs of rows both have a value, and a different one. NaN equals itself."""
-        values, valid = self.values, self.valid
-        here, there = values[first], values[second]
+        values = self.values
+        valid = self.valid
+        here = values[first]
+        there = values[second]
         differ: Bool = here != there
         if values.dtype.kind == "f":
             differ &= ~(np.isnan(here) & np.isnan(there))
@@ -167,17 +171,20 @@ class ListColumn:
 
     def differs(self, first: NDArray[Any], second: NDArray[Any]) -> Bool:
         """Returns which pairs of rows both have a list, and a different one. O(members)."""
-        offsets, valid = self.offsets, self.valid
+        offsets = self.offsets
+        valid = self.valid
         sizes = offsets[first + 1] - offsets[first]
         differ: Bool = sizes != offsets[second + 1] - offsets[second]
         columns = [self.items] if isinstance(self.items, Column) else list(self.items.values())
         same = np.flatnonzero(~differ & (sizes > 0))
         for column in columns:  # Most lists differ in their first members.
             unlike = column.differs(offsets[first[same]], offsets[second[same]])
-            differ[same[unlike]], same = True, same[~unlike]
+            differ[same[unlike]] = True
+            same = same[~unlike]
         owner = np.repeat(same, sizes[same])
         place = np.arange(len(owner)) - np.repeat(np.cumsum(sizes[same]) - sizes[same], sizes[same])
-        here, there = offsets[first[owner]] + place, offsets[second[owner]] + place
+        here = offsets[first[owner]] + place
+        there = offsets[second[owner]] + place
         for column in columns:
             one_lacks = column.present[here] != column.present[there]
             differ[owner[one_lacks | column.differs(here, there)]] = True
@@ -226,7 +233,8 @@ def pack(column: AnyColumn, narrow: bool) -> AnyColumn:
 
     narrow: otherwise store its integers or codes in the narrowest type.
     """
-    valid, length = column.valid, len(column)
+    valid = column.valid
+    length = len(column)
     rows = None if valid is None else indices(valid)
     if rows is None:
         if isinstance(column, ListColumn) or not narrow:
@@ -324,7 +332,8 @@ class ColumnReader:
             if self.values.dtype == np.int64 or _fit_int32(numbers):
                 if room.stop > len(self.values):
                     raise pa.ArrowInvalid("a column has more values than the file declares")
-                self.values[room], flat = numbers, None
+                self.values[room] = numbers
+                flat = None
         self.lists.append((rows, room, flat))
         return int(room.stop)
 
@@ -343,7 +352,9 @@ class ColumnReader:
     def _finish_lists(self, offsets: Int64) -> ListColumn:
         batches = sorted(self.lists, key=_first_row)
         chunks = [flat for _, _, flat in batches if flat is not None]
-        values, valid, used = self.values, None, 0
+        values = self.values
+        valid = None
+        used = 0
         if values is not None and not all(_fit_int32(numbers_of(flat)) for flat in chunks):
             values = values.astype(np.int64, copy=False)
         if values is not None and any(flat.null_count for flat in chunks):
@@ -393,7 +404,8 @@ def concatenate_alike(columns: Sequence[Column]) -> Column:
     values = np.concatenate([column.values for column in columns])
     is_full = all(column.stored_valid is None for column in columns)
     valid = None if is_full else np.concatenate([column.present for column in columns])
-    valid, texts = None if valid is None or valid.all() else valid, columns[0].texts
+    valid = None if valid is None or valid.all() else valid
+    texts = columns[0].texts
     if texts is not None and not all(texts.equals(column.texts) for column in columns[1:]):
         starts = accumulate(map(len, columns), initial=0)
         texts = _merge_dictionaries(values, [(at, column.texts) for at, column in zip(starts, columns, strict=False)])

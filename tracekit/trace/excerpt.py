@@ -71,7 +71,8 @@ class Mark:
         trace = replace(trace, run=replace(trace.run, coverage=self.coverage), complete=True)
         if not self.closes_gaps or RUN_SEQ in trace:
             return trace
-        order, seq = order_by(trace.process, trace.seq), np.empty(len(trace), np.int64)
+        order = order_by(trace.process, trace.seq)
+        seq = np.empty(len(trace), np.int64)
         seq[order] = np.arange(len(trace)) - np.searchsorted(trace.process[order], trace.process[order])
         return replace(trace, seq=seq, columns={**trace.columns, RUN_SEQ: Column(trace.seq)})
 

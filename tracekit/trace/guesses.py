@@ -19,8 +19,9 @@ if TYPE_CHECKING:
 ANY_FIELD = "*"
 """In place of a field's name: it could be any field, so it concerns every check."""
 
-PASS, VIOLATION = "holds", "violated"
-"""The verdicts that another reading may reverse, spelled as in `Verdict`."""
+# The verdicts that another reading may reverse, spelled as in `Verdict`.
+PASS = "holds"
+VIOLATION = "violated"
 
 RIVALS = "rivals"
 """The fact of a guess whose alternatives have other checks, so that only the verdicts of the whole run compare."""
@@ -86,7 +87,10 @@ class Guess(Statement):
         **facts: Any,
     ) -> Self:
         guess = super().__new__(cls, code, f"{chosen} ({evidence})", **facts)
-        guess.chosen, guess.evidence, guess.declare, guess.alternatives = chosen, evidence, declare, tuple(alternatives)
+        guess.chosen = chosen
+        guess.evidence = evidence
+        guess.declare = declare
+        guess.alternatives = tuple(alternatives)
         return guess
 
     def __reduce__(self) -> tuple[Any, ...]:

@@ -220,7 +220,8 @@ def _disambiguate_sources(traces: Sequence[Trace]) -> list[Trace]:
 
 def in_folder(trace: Trace) -> Trace:
     """Prefixes the folder to the name of the log's own file in `source`."""
-    path, source = Path(trace.path or ""), trace.get("source")
+    path = Path(trace.path or "")
+    source = trace.get("source")
     if source is None or source.texts is None:
         return trace
     texts = [f"{path.parent.name}/{text}" if text == path.name else text for text in source.texts.to_pylist()]
@@ -238,7 +239,8 @@ def first_seqs(trace: Trace) -> dict[str, int]:
 def mentioned_processes(trace: Trace) -> dict[str, None]:
     """Returns the processes that must have had events: components of clocks, and senders of received messages."""
     named = dict.fromkeys(trace.processes[: trace.components] if "vclock" in trace else ())
-    peer, message = trace.get("peer"), trace.get("message")
+    peer = trace.get("peer")
+    message = trace.get("message")
     if peer is not None and peer.texts is not None and message is not None:
         received = (trace.kind == Kind.RECEIVE) & message.present & peer.present
         named.update(dict.fromkeys(peer.text(code) for code in unique(peer.values[received])))

@@ -29,8 +29,10 @@ RESERVED = 600_000_000
 """The address space that the libraries and the threads' stacks reserve without using it."""
 MARGIN = 0.15
 """The share of the machine's memory that is left to others."""
-M_TRIM_THRESHOLD, M_MMAP_THRESHOLD, M_ARENA_MAX = -1, -3, -8
-"""Options of glibc's allocator."""
+# Options of glibc's allocator.
+M_TRIM_THRESHOLD = -1
+M_MMAP_THRESHOLD = -3
+M_ARENA_MAX = -8
 
 _keeps_freed = False
 

@@ -20,7 +20,8 @@ def spell_out_nil(trace: Trace) -> Trace:
 
     It is for sources that say nil explicitly, as Jepsen does. An empty cell of a table may be a lost value instead.
     """
-    value, f = trace.get("value"), trace.get("f")
+    value = trace.get("value")
+    f = trace.get("f")
     if value is None or f is None or f.texts is None or value.present.any():
         return trace
     codes = [code for code, name in enumerate(texts_of(f)) if name.lower() in CALLS_OF_NIL]

@@ -45,9 +45,14 @@ class Packed:
     def __init__(
         self, length: int, dtype: np.dtype[Any], cells: NDArray[Any], rows: NDArray[Any] | None, fill: int | None = 0
     ) -> None:
-        self.length, self.dtype, self.cells, self.rows, self.fill = length, dtype, narrowed(cells), rows, fill
+        self.length = length
+        self.dtype = dtype
+        self.cells = narrowed(cells)
+        self.rows = rows
+        self.fill = fill
         self._rows = None if rows is None else rows.data  # `bisect` searches it much faster than NumPy would.
-        self._fill, self._expansions = dtype.type(fill or 0), 0
+        self._fill = dtype.type(fill or 0)
+        self._expansions = 0
         self._latest: weakref.ref[NDArray[Any]] | None = None
         self._kept: NDArray[Any] | None = None
 
@@ -94,7 +99,8 @@ def narrowed(values: NDArray[Any]) -> NDArray[Any]:
     """Returns signed integers in the narrowest type that holds them, for storage only. Other arrays are unchanged."""
     if values.dtype.kind != "i":
         return values
-    low, high = int(values.min(initial=0)), int(values.max(initial=0))
+    low = int(values.min(initial=0))
+    high = int(values.max(initial=0))
     kind = np.min_scalar_type(min(low, -high - 1))
     return values.astype(kind, copy=False)
 
@@ -121,12 +127,14 @@ class packed_property(Generic[Array]):  # noqa: N801  # named like the decorator
     """Like `functools.cached_property`, for an array that is kept `in_runs`."""
 
     def __init__(self, compute: Callable[[Any], Array]) -> None:
-        self._compute, self.__doc__ = compute, compute.__doc__
+        self._compute = compute
+        self.__doc__ = compute.__doc__
 
     def __get__(self, instance: object, owner: type | None = None) -> Array:
         if instance is None:
             return self  # type: ignore[return-value]
-        name, kept = self._compute.__name__, vars(instance)
+        name = self._compute.__name__
+        kept = vars(instance)
         if f"stored_{name}" in kept:
             return cast(Array, kept[f"stored_{name}"].expand())
         array = self._compute(instance)

@@ -89,7 +89,8 @@ def _limit_strings(file: SharedFile, place: str) -> None:
 
     from tracekit.trace.row_groups import TEXT_BATCH
 
-    size, room = 0, installed() // 2
+    size = 0
+    room = installed() // 2
     if (stored := _stored_bytes(file)) > room:
         raise too_large(place, f"{stored / 1e6:,.0f} MB after decompression")
     if stored * file.metadata.num_rows <= room:
@@ -204,7 +205,8 @@ def _assemble(
     """
     metadata = {k.decode(): v.decode("utf-8", "replace") for k, v in (schema.metadata or {}).items()}
     inferred = _check_version(metadata, place)
-    wanted, processes = _wanted(schema.names, columns, place), _processes(metadata, place)
+    wanted = _wanted(schema.names, columns, place)
+    processes = _processes(metadata, place)
     run = Run.from_json(metadata.get("tracekit.run", "{}"), place)
     for name in (name for name in wanted if _are_named_clocks(name, schema.field(name).type)):
         _check_clocks_by_name(name, schema.field(name).type, place)
@@ -233,7 +235,8 @@ def _assemble(
 
 def account_of_rows(trace: Trace, total: int, used: int, reader: str) -> Account:
     """Returns the account of a table from which a trace was assembled. Each reason to skip a row is a shape."""
-    source, skipped = Path(trace.path or "table").name, trace.set_aside
+    source = Path(trace.path or "table").name
+    skipped = trace.set_aside
     places = {entry.reason: entry.place for entry in reversed(skipped.first)}
     counts = {reason: skipped.counts[reason] for reason in ROW_REASONS if reason in skipped.counts}
     if lost := total - used - sum(counts.values()):
@@ -260,7 +263,8 @@ def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
     if not path.is_file():
         raise TracekitError("TK101", "the file does not exist", at=str(path))
     with path.open("rb") as stream:
-        head, size = stream.read(4), stream.seek(0, os.SEEK_END)
+        head = stream.read(4)
+        size = stream.seek(0, os.SEEK_END)
         stream.seek(max(0, size - 4))
         tail = stream.read(4)
         in_memory = stream.getvalue() if hasattr(stream, "getvalue") else None
@@ -401,7 +405,8 @@ def _read_columns(
 ) -> dict[str, AnyColumn]:
     from tracekit.trace.row_groups import members_by_group, read_columns
 
-    rows, schema = file.metadata.num_rows, file.schema_arrow
+    rows = file.metadata.num_rows
+    schema = file.schema_arrow
     members = {name: members_by_group(file, name) for name in names}
     if rows * (BYTES_PER_EVENT + 8 * len(names)) + 4 * sum(map(sum, filter(None, members.values()))) > installed():
         raise too_large(place, f"{rows:,} events")
@@ -409,7 +414,8 @@ def _read_columns(
         raise too_large(place, f"{stored / 1e6:,.0f} MB after decompression")
 
     def new_reader(name: str) -> Reader:
-        kind, bounds = schema.field(name).type, members[name]
+        kind = schema.field(name).type
+        bounds = members[name]
         if _are_named_clocks(name, kind):
             return NamedClocks(processes, skipped, place)
         most = None if bounds is None else sum(bounds)

@@ -230,7 +230,8 @@ class Recorder:
     def close(self, complete: bool = True) -> None:
         """Closes the file. With `complete`, marks that nothing is missing at its end."""
         with self._lock:
-            closed, self._closed = self._closed, True
+            closed = self._closed
+            self._closed = True
             if closed or self._file < 0:
                 return
             try:
@@ -265,7 +266,9 @@ class Recorder:
                 line, after, context = self._next(kind, name, own, fields, carried)
                 self._in_sync = False
                 self._write(line)
-                seq, self._state, self._in_sync = self._state.seq, after, True
+                seq = self._state.seq
+                self._state = after
+                self._in_sync = True
                 if kind in (Kind.CRASH, Kind.RESTART):
                     self._raft = None
                 return seq, context
@@ -289,7 +292,8 @@ class Recorder:
         after = ClockState(seq + 1)
         if self.process != NEMESIS:
             after = self._state.next(self.process, context)
-            row["lamport"], row["vclock"] = after.lamport, after.vclock
+            row["lamport"] = after.lamport
+            row["vclock"] = after.vclock
         elif kind is not Kind.FAULT:
             raise ValueError("the pseudo-process nemesis records faults only")
         if kind is Kind.SEND:
@@ -339,7 +343,8 @@ class Recorder:
 
     def _become_child(self) -> None:
         """Closes the parent's file in a forked child. The child opens its own when it first records."""
-        closed, file = self._closed, self._file
+        closed = self._closed
+        file = self._file
         self.path, self.process = _of_child(self.path, self.process)
         self._reset()
         self._closed = closed

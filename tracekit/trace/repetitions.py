@@ -44,7 +44,8 @@ def _without_repetitions(trace: Trace) -> Trace:
             return trace  # No two rows of a process are equal.
     order = order_by(trace.process)
     pairs = equal_rows(trace, (order[:-1], order[1:]))
-    again, certain = pairs[1], np.zeros(len(pairs[1]), np.bool_)
+    again = pairs[1]
+    certain = np.zeros(len(pairs[1]), np.bool_)
     if time is not None:
         again, adjacent = _with_distant_repeats(trace, order, time, pairs)
         certain = adjacent & _has_fine_clock(trace, time, again)
@@ -109,7 +110,8 @@ def equal_rows(trace: Trace, pairs: Pairs) -> Pairs:
     if (line := trace.get("line")) is not None:
         same &= (line.values[first] != line.values[again]) | ~line.has(first)
     for name in sorted(trace.columns.keys() - _made_up(trace), key=lambda name: "time" not in name):
-        first, again = first[same], again[same]
+        first = first[same]
+        again = again[same]
         column = trace.columns[name]
         same = ~column.differs(first, again)
         if column.valid is not None:
@@ -120,7 +122,8 @@ def equal_rows(trace: Trace, pairs: Pairs) -> Pairs:
 def _made_up(trace: Trace) -> set[str]:
     """The columns that a reader numbers itself, so that they differ even between equal lines."""
     names = {"line", "index", MAY_BE_TORN} if _counts_lines(trace) else {"line", MAY_BE_TORN}
-    op, line = trace.get("op"), trace.get("line")
+    op = trace.get("op")
+    line = trace.get("line")
     if op is not None and line is not None and (line.values[1:] == line.values[:-1]).any():
         names.add("op")  # One line gave both the call and its response.
     return names
@@ -143,14 +146,16 @@ def _with_distant_repeats(trace: Trace, order: Int64, time: Column, pairs: Pairs
 
     A batch that is shipped again, or a repeated line with a call and its response, shows as a time that goes back.
     """
-    times, process = time.values[order], trace.process[order]
+    times = time.values[order]
+    process = trace.process[order]
     if not ((times[1:] < times[:-1]) & (process[1:] == process[:-1])).any():
         return pairs[1], np.ones(len(pairs[0]), np.bool_)
     timed = np.flatnonzero(time.present)
     by_time = timed[order_by(trace.process[timed], time.values[timed], _fingerprints(trace)[timed])]
     first, again = equal_rows(trace, (by_time[:-1], by_time[1:]))
     new = ~isin(again, pairs[1])
-    first, again = np.append(pairs[0], first[new]), np.append(pairs[1], again[new])
+    first = np.append(pairs[0], first[new])
+    again = np.append(pairs[1], again[new])
     before = np.empty(len(trace), np.int64)
     before[order] = np.roll(order, 1)
     line = column.values if (column := trace.get("line")) is not None else np.arange(len(trace))

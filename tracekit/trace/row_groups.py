@@ -36,7 +36,8 @@ class SharedFile(pq.ParquetFile):  # type: ignore[misc]  # pyarrow has no types
     """An open Parquet file from which each thread can get a reader of its own. Closing it closes the source."""
 
     def __init__(self, source: pa.NativeFile, **options: Any) -> None:
-        self._source, self._options = source, {"pre_buffer": False, **options}
+        self._source = source
+        self._options = {"pre_buffer": False, **options}
         super().__init__(source, **self._options)
 
     @cached_property
@@ -73,31 +74,37 @@ def read_columns(
 
     members: the result of `members_by_group` for each column.
     """
-    meta, names = file.metadata, list(members)
+    meta = file.metadata
+    names = list(members)
     rows = meta.num_rows
     sizes = [meta.row_group(group).num_rows for group in range(meta.num_row_groups)]
     if sum(sizes) != rows or min(sizes, default=0) < 0:
         raise pa.ArrowInvalid("the row groups do not add up to the file's number of rows")
-    readers, whole = {name: new_reader(name) for name in names}, range(len(sizes))
+    readers = {name: new_reader(name) for name in names}
+    whole = range(len(sizes))
     # Named clocks number the processes in order of appearance, so they are read in order.
     parts = [
         (name, groups)
         for name in names
         for groups in (_divide(sizes) if isinstance(readers[name], ColumnReader) else [whole])
     ]
-    unread, lock, cells_read = Counter(name for name, _ in parts), threading.Lock(), 0
+    unread = Counter(name for name, _ in parts)
+    lock = threading.Lock()
+    cells_read = 0
     columns: dict[str, AnyColumn] = {}
 
     def read_part(part: tuple[str, range]) -> None:
         nonlocal cells_read
         name, groups = part
-        first, count = sum(sizes[: groups.start]), sum(sizes[groups.start : groups.stop])
+        first = sum(sizes[: groups.start])
+        count = sum(sizes[groups.start : groups.stop])
         bounds = members[name]
         room = None if bounds is None else range(sum(bounds[: groups.start]), sum(bounds[: groups.stop]))
         _read_groups(file.another() if rows > BATCH else file, name, groups, readers[name], first, count, room)
         with lock:
             unread[name] -= 1
-            is_last, cells_read = not unread[name], cells_read + count
+            is_last = not unread[name]
+            cells_read = cells_read + count
             if progress:
                 progress(cells_read // len(names), rows)
         if is_last:  # Packing at once keeps only a few columns in full at any time.
@@ -116,7 +123,8 @@ def read_columns(
 
 def _divide(sizes: Sequence[int]) -> list[range]:
     """Divides the row groups into at least one range. All but the last have `MIN_PART` rows or more."""
-    starts, rows = [0], 0
+    starts = [0]
+    rows = 0
     for group, size in enumerate(sizes):
         if rows >= MIN_PART:
             starts.append(group)
@@ -138,7 +146,8 @@ def _read_groups(
     is_text = isinstance(reader, ColumnReader) and reader.text and count > BATCH
     # Codes into a small dictionary take under two bytes a row.
     size = TEXT_BATCH if is_text and _stored_bytes(file.metadata, name, groups) > 2 * count else BATCH
-    row, member = first, 0 if room is None else room.start
+    row = first
+    member = 0 if room is None else room.start
     for batch in file.iter_batches(batch_size=size, row_groups=list(groups), columns=[name], use_threads=False):
         array = batch.column(batch.schema.get_field_index(name))
         end = row + len(array)

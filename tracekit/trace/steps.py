@@ -46,7 +46,9 @@ _json = partial(exact_json.dumps, sort_keys=False)
 
 def recorded_steps(columns: Mapping[str, AnyColumn]) -> ListColumn | None:
     """Returns a trace's micro-operations: the column `txn`, or else the values of the operations named `txn`."""
-    steps, f, value = columns.get("txn"), columns.get("f"), columns.get("value")
+    steps = columns.get("txn")
+    f = columns.get("f")
+    value = columns.get("value")
     is_listed = steps is not None and steps.present.any()
     if not is_listed and isinstance(f, Column) and isinstance(value, Column) and f.texts and value.texts:
         wanted = value.present & f.present & (f.values == f.code("txn"))
@@ -73,8 +75,10 @@ def _parse_in_bulk(texts: pa.Array) -> tuple[pa.Array, Int64]:
 
     _, offsets, data = texts.cast(pa.large_string()).buffers()
     text = np.frombuffer(data or b"", np.uint8)
-    run, sizes = kernels("steps", work=len(text)), np.empty(len(texts), np.int64)
-    compact, ends = np.empty(len(text), np.uint8), np.zeros(4 * np.count_nonzero(text == ord("[")) + 1, np.int64)
+    run = kernels("steps", work=len(text))
+    sizes = np.empty(len(texts), np.int64)
+    compact = np.empty(len(text), np.uint8)
+    ends = np.zeros(4 * np.count_nonzero(text == ord("[")) + 1, np.int64)
     count = run.split_lists(text, np.frombuffer(offsets, np.int64, len(texts) + 1), compact, ends, sizes)
     members = pa.LargeStringArray.from_buffers(4 * count, pa.py_buffer(ends), pa.py_buffer(compact))
     f, key, value, version = (members.take(np.arange(k, 4 * count, 4)).cast(pa.string()) for k in range(4))

@@ -29,8 +29,10 @@ NOT_WRITTEN = frozenset({"source", "line", "index", "op", "time_ns", "true_time_
 SEPARATORS = ",;|=:> \t"
 """A line that ends in one of these may have lost all of its last value."""
 RECENT_LINES = 40
-MIN_READINGS, MAX_READINGS, EVENTS_TO_CHECK = 4, 64, 400_000
-"""Each reading checks the run again, so a larger run gets fewer."""
+# Each reading checks the run again, so a larger run gets fewer.
+MIN_READINGS = 4
+MAX_READINGS = 64
+EVENTS_TO_CHECK = 400_000
 READINGS_OF_PASS = 4
 """Nearly any other value takes away a pass, so a few are enough to try. Only the right one explains a violation."""
 MAX_ROWS = 2000
@@ -51,7 +53,8 @@ def with_torn_line(trace: Trace, lines: Int64, recent: Mapping[int, str]) -> Tra
     """
     last = max(recent)
     rows = np.flatnonzero((lines >= min(recent)) & (lines <= last))
-    near, lines = trace.select(rows), lines[rows]
+    near = trace.select(rows)
+    lines = lines[rows]
     if not (lines == last).any():
         return trace
     columns = {name: column for name in near.columns if (column := _writable(near, name)) is not None}
@@ -67,7 +70,8 @@ def with_torn_line(trace: Trace, lines: Int64, recent: Mapping[int, str]) -> Tra
 
 def with_marks_of(pieces: Sequence[Trace], whole: Trace) -> Trace:
     """Carries the marks over from files that were read singly to the log that was put together from them."""
-    source, line = whole.get("source"), whole.get("line")
+    source = whole.get("source")
+    line = whole.get("line")
     marks: dict[int, str] = {}
     if source is None or source.texts is None or line is None:
         return whole
@@ -80,7 +84,8 @@ def with_marks_of(pieces: Sequence[Trace], whole: Trace) -> Trace:
 
 
 def _marked(trace: Trace, marks: Mapping[int, str]) -> Trace:
-    names, codes = sorted(set(marks.values())), np.full(len(trace), -1, np.int32)
+    names = sorted(set(marks.values()))
+    codes = np.full(len(trace), -1, np.int32)
     codes[list(marks)] = [names.index(name) for name in marks.values()]
     return replace(trace, columns={**trace.columns, MAY_BE_TORN: Column(codes, codes >= 0, pa.array(names))})
 
@@ -100,7 +105,9 @@ def _writable(trace: Trace, name: str) -> Column | None:
 
 def _share_ending_in(name: str, trace: Trace, lines: Int64, texts: Mapping[int, str]) -> float:
     """Returns the share of similar lines that end in a field, or 0 if the last line does not."""
-    column, sort, last = trace.get(name), trace.get("f") or trace.get("name"), max(texts)
+    column = trace.get(name)
+    sort = trace.get("f") or trace.get("name")
+    last = max(texts)
     assert column is not None, "the trace has the field"
     atoms: dict[int, set[str]] = {}
     for row, line in enumerate(lines.tolist()):
@@ -179,9 +186,11 @@ def _alternative(trace: Trace, reading: Sequence[_Completion], files: str, *, re
     places = listed([one.place for one in reading])
     values = listed([shorten(str(one.value).strip('"')) for one in reading])
     if len(reading) == 1:
-        clause, evidence = f"it was cut short, and its {reading[0].name} is {values}", f"{places} has no line feed"
+        clause = f"it was cut short, and its {reading[0].name} is {values}"
+        evidence = f"{places} has no line feed"
     else:
-        clause, evidence = f"they were cut short, and end in {values}", f"{places} have no line feed"
+        clause = f"they were cut short, and end in {values}"
+        evidence = f"{places} have no line feed"
     return Alternative(
         clause, evidence, f"complete the last line of {files}", partial(_completed, trace, reading),
         reverses=(PASS, VIOLATION) if reverses_pass else (VIOLATION,),
@@ -193,7 +202,8 @@ def _completions(trace: Trace, name: str, row: int) -> Iterator[Value]:
     column = _writable(trace, name)
     if column is None:
         return
-    torn, seen = column.at(row), set()
+    torn = column.at(row)
+    seen = set()
     start = _last_atom(name, torn)
     rows = np.flatnonzero(_of_same_key(trace, name, row) & column.present)
     rows = rows[_contain(column, rows, start)]
@@ -236,9 +246,11 @@ def _completed_by(name: str, torn: object, other: object) -> Iterator[Value]:
         if isinstance(other, Value) and str(other).startswith(start) and str(other) != start:
             yield other
         return
-    head, tail = "", ""
+    head = ""
+    tail = ""
     if str(torn).startswith("[") and (atoms := list(_ATOM.finditer(str(torn)))):
-        head, tail = str(torn)[: atoms[-1].start()], str(torn)[atoms[-1].end() :]
+        head = str(torn)[: atoms[-1].start()]
+        tail = str(torn)[atoms[-1].end() :]
         if other != torn and str(other).startswith(str(torn).rstrip('"]')):
             yield str(other)
     for atom in _ATOM.findall(str(other)):
@@ -251,7 +263,9 @@ def _completed(trace: Trace, reading: Sequence[_Completion]) -> Trace:
     for _, name, rows, value in reading:
         column = columns[name]
         assert isinstance(column, Column), "only single values are marked"
-        values, present, texts = column.values.copy(), column.present.copy(), column.texts
+        values = column.values.copy()
+        present = column.present.copy()
+        texts = column.texts
         if texts is not None and column.code(str(value)) < 0:
             texts = pa.concat_arrays([texts, pa.array([value], texts.type)])
         values[list(rows)] = value if texts is None else replace(column, texts=texts).code(str(value))

@@ -409,7 +409,8 @@ class Trace:
 
     def source(self, row: int) -> str | None:
         """Returns where an event came from, such as ``n1.log:912``, or None if that was not recorded."""
-        source, line = self.get("source"), self.get("line")
+        source = self.get("source")
+        line = self.get("line")
         place = None if source is None else source.at(row)
         number = None if line is None else line.at(row)
         if place is None and number is None:
@@ -428,7 +429,8 @@ class Trace:
             rows = np.flatnonzero((self.process == code) & (self.run_seq == int(seq)))
             if len(rows):
                 return int(rows[0])
-        source, line = self.get("source"), self.get("line")
+        source = self.get("source")
+        line = self.get("line")
         if source is not None and line is not None and source.texts is not None and seq.isdecimal() and len(seq) <= 18:
             rows = np.flatnonzero((source.values == source.code(name)) & (line.values == int(seq)) & line.present)
             if len(rows):
@@ -529,7 +531,8 @@ def _with_declarations(trace: Trace, inside: NDArray[np.bool_]) -> Trace:
     firsts = rows[np.unique(trace.process[rows], return_index=True)[1]]
     columns = dict(trace.columns)
     for name in trace.columns.keys() & DECLARATIONS:
-        declared, source = np.flatnonzero(columns[name].present), np.arange(len(trace))
+        declared = np.flatnonzero(columns[name].present)
+        source = np.arange(len(trace))
         for first in firsts.tolist():
             earlier = declared[(trace.process[declared] == trace.process[first]) & (declared <= first)]
             source[first] = earlier[-1] if len(earlier) else first

@@ -103,7 +103,9 @@ class NamedClocks:
     """
 
     def __init__(self, processes: list[str], skipped: list[SetAside], at: str) -> None:
-        self.processes, self.skipped, self.at = processes, skipped, at
+        self.processes = processes
+        self.skipped = skipped
+        self.at = at
         self.codes = {name: code for code, name in enumerate(processes)}
         self.batches: list[Entries] = []
 
@@ -117,11 +119,13 @@ class NamedClocks:
             value = np.stack([_numbers(member) for member in batch.flatten()], axis=1)[present].reshape(-1)
         else:
             offsets = numbers_of(batch.offsets)
-            lengths, entries = np.diff(offsets), slice(offsets[0], offsets[-1])
+            lengths = np.diff(offsets)
+            entries = slice(offsets[0], offsets[-1])
             named = batch.keys[entries].cast(pa.string()).dictionary_encode()
             kept = np.repeat(present, lengths)
             component = self._codes_of(named.dictionary.to_pylist())[numbers_of(named.indices)][kept]
-            value, lengths = _numbers(batch.items[entries])[kept], np.where(present, lengths, 0)
+            value = _numbers(batch.items[entries])[kept]
+            lengths = np.where(present, lengths, 0)
         self.batches.append(Entries(lengths, component, value, present))
 
     def _codes_of(self, names: list[str]) -> Int64:

@@ -98,7 +98,8 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
 def _done(fields: Mapping[str, Any], txn: Any) -> list[str]:
     """Describes what the process does about the transaction."""
     done = []
-    vote, decision = fields.get("commit.vote"), fields.get("commit.decision")
+    vote = fields.get("commit.vote")
+    decision = fields.get("commit.decision")
     if vote:
         done.append(f"votes {vote} on {txn}")
     if fields.get("commit.committable"):

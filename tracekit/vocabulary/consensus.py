@@ -37,7 +37,8 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``begins round 3 with 1``, ``reports 0 to n2, round 3``."""
     instance = fields.get("consensus.instance")
     where = "" if instance in (None, 1) else f", instance {instance}"
-    value, number = fields.get("consensus.value", "?"), fields.get("consensus.round", "?")
+    value = fields.get("consensus.value", "?")
+    number = fields.get("consensus.round", "?")
     words = {
         "consensus.init": "starts",
         "consensus.begin": f"proposes {value}",

@@ -74,7 +74,8 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     if fields.get("kind") in ("send", "receive"):
         verb, way = ("sends", "to") if fields["kind"] == "send" else ("receives", "from")
         return f"{verb} {name.removeprefix('dht.')} {way} {field.get('peer') or '?'}"
-    key, position = field.get("key", "a key"), field.get("position", "?")
+    key = field.get("key", "a key")
+    position = field.get("position", "?")
     return {
         "dht.state": _state(field),
         "dht.lookup": f"looks up position {position}",

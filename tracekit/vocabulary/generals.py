@@ -34,7 +34,8 @@ EVENTS = {
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``tells n4: attack, heard from n3, who heard it from n1``."""
-    order, battle = fields.get("generals.order", "?"), fields.get("generals.battle")
+    order = fields.get("generals.order", "?")
+    battle = fields.get("generals.battle")
     where = "" if battle is None else f", battle {battle}"
     if name == "generals.order":
         before = [str(general) for general in fields.get("generals.path") or []][:-1]

@@ -167,7 +167,8 @@ def _decision(verb: str, way: str) -> Callable[[Mapping[str, Any]], str]:
 
 
 def _release(fields: Mapping[str, Any]) -> str:
-    by, holder = fields.get("lock.by"), fields.get("lock.holder")
+    by = fields.get("lock.by")
+    holder = fields.get("lock.holder")
     asked = f", requested by {by}" if by is not None and by != holder else ""
     return _decision("frees", "held by")(fields) + asked if holder is not None else f"releases{_subject(fields)}"
 

@@ -27,11 +27,14 @@ UNREAD = ("process", "kind", "seq", "source", "line")
 
 def misspellings(trace: Trace) -> Guess | None:
     """The guess that the trace's near misses mean nothing, with the reading in which they are the known names."""
-    columns, events = _misspelled_columns(trace), _misspelled_events(trace)
+    columns = _misspelled_columns(trace)
+    events = _misspelled_events(trace)
     meant = {**columns, **events}
     if not meant:
         return None
-    written, known, several = listed(list(meant)), listed(list(dict.fromkeys(meant.values()))), len(meant) > 1
+    written = listed(list(meant))
+    known = listed(list(dict.fromkeys(meant.values())))
+    several = len(meant) > 1
     corrected = Alternative(
         "they are misspelled" if several else "it is misspelled",
         f"{'they look' if several else 'it looks'} like {known}",
@@ -52,7 +55,8 @@ def _misspelled_columns(trace: Trace) -> dict[str, str]:
     )
     meant = {}
     for name in strangers:
-        known, column = near_miss(name, fields), trace.columns[name]
+        known = near_miss(name, fields)
+        column = trace.columns[name]
         if known is None or not column.present.any() or not fits(column, fields[known].type):
             continue
         if known not in trace or not (column.present & trace.columns[known].present).any():

@@ -16,7 +16,8 @@ from tracekit.vocabulary.state import NOTHING, Collection, State, Variable, late
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``gets r7 from orders/0, offset 3``."""
-    partition, offset = fields.get("partition.name", "a partition"), fields.get("partition.offset", "?")
+    partition = fields.get("partition.name", "a partition")
+    offset = fields.get("partition.offset", "?")
     record = fields.get("partition.record", "a record")
     return {
         "partition.append": f"appends {record} to {partition}, offset {offset}",

@@ -102,7 +102,8 @@ def _prepare(fields: Mapping[str, Any]) -> str:
 
 
 def _promise(fields: Mapping[str, Any]) -> str:
-    last, count = fields.get("paxos.last_ballot"), fields.get("paxos.reports")
+    last = fields.get("paxos.last_ballot")
+    count = fields.get("paxos.reports")
     report = "" if last is None else f", accepted ballot {last}{_value(fields, 'paxos.last_value')} before"
     report = f", reports {count} proposals" if count else report
     return _sent(fields, f"promise for ballot {fields.get('paxos.ballot', '?')}") + report

@@ -204,7 +204,8 @@ def _state(fields: Mapping[str, Any]) -> str:
 
 
 def _log_change(fields: Mapping[str, Any], verb: str = "stores") -> str:
-    start, terms = fields["raft.log_from"], fields.get("raft.entry_terms") or []
+    start = fields["raft.log_from"]
+    terms = fields.get("raft.entry_terms") or []
     if not terms:
         return f"removes entries from {start} on"
     last = start + len(terms) - 1

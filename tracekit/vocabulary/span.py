@@ -20,7 +20,8 @@ BEGINS = {"client": "calls", "server": "handles", "producer": "sends", "consumer
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``calls GET /cart``, ``GET /cart failed after 12 ms``."""
-    what, peer = fields.get("span.name", "a span"), fields.get("peer")
+    what = fields.get("span.name", "a span")
+    peer = fields.get("peer")
     if name == "span.start":
         verb = BEGINS.get(str(fields.get("span.kind")), "begins")
         way = {"send": "to", "receive": "from"}.get(str(fields.get("kind")))

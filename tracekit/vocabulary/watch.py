@@ -12,7 +12,8 @@ from tracekit.vocabulary.expected import SORT, Expected, name_with
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``sees x change at revision 7``."""
-    key, revision = fields.get("watch.key", "?"), fields.get("watch.revision")
+    key = fields.get("watch.key", "?")
+    revision = fields.get("watch.revision")
     if name == "watch.create":
         keys = f"{key}*" if fields.get("watch.prefix") else key
         return f"watches {keys}" + (f" from revision {revision}" if revision else "")

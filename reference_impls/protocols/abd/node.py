@@ -117,7 +117,8 @@ class AbdNode:
 
         A write that got its tag before a crash keeps it, because with a second tag it would be written twice.
         """
-        client, number = command.client, command.number
+        client = command.client
+        number = command.number
         current = self.pending.get(client)
         last, new = self.written.get(client, (0, INITIAL))
         if number < max(last, current.command.number if current else 0):
@@ -128,7 +129,9 @@ class AbdNode:
 
     def _ask(self, current: PendingOperation) -> None:
         """Asks every server that has not responded in this round, itself last."""
-        operation, key, new = current.operation, current.command.key, current.new
+        operation = current.operation
+        key = current.command.key
+        new = current.new
         message = Query(operation, key) if new is None else Update(operation, key, new)
         responded = set(current.replies if new is None else current.acknowledged)
         for server in (*self.others, self.name):

@@ -17,7 +17,10 @@ COORDINATOR_TIMEOUT = 50 * MILLISECOND
 RETRANSMIT = 150 * MILLISECOND
 """A process resends its message after this long in one step."""
 
-COORDINATE, REPORT, PROPOSE, TELL = "coordinate", "report", "propose", "tell"
+COORDINATE = "coordinate"
+REPORT = "report"
+PROPOSE = "propose"
+TELL = "tell"
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +84,9 @@ class BenOr:
         self.index = index
         self.coin = coin
         self.f = (len(members) - 1) // 2
-        self.instance, self.round, self.step = 0, 0, ""
+        self.instance = 0
+        self.round = 0
+        self.step = ""
         self.estimate = 0
         self.sent: dict[Step, StepMessage] = {}
         self.received: dict[Step, dict[str, int | None]] = {}
@@ -103,7 +108,9 @@ class BenOr:
             return self._effects
         self.sent = {(own.instance, own.round, own.step): own for own in stable.log}
         self._logged = len(stable.log)
-        self.instance, self.round, self.step = last.instance, last.round, last.step
+        self.instance = last.instance
+        self.round = last.round
+        self.step = last.step
         self.estimate = next(own.value for own in reversed(stable.log) if own.step != PROPOSE)
         self.received = {at: {self.name: own.value} for at, own in self.sent.items()}
         self._retransmit()
@@ -143,8 +150,10 @@ class BenOr:
 
     def _begin(self) -> None:
         """Starts the next instance with a new input."""
-        self.instance, self.round = self.instance + 1, 0
-        self.sent, self._logged = {}, 0
+        self.instance = self.instance + 1
+        self.round = 0
+        self.sent = {}
+        self._logged = 0
         self.estimate = self._first_estimate(proposed(self.index, self.instance))
         input_ = {"consensus.instance": self.instance, "consensus.value": proposed(self.index, self.instance)}
         self._effects.append(Note(input_, "consensus.begin"))

@@ -20,7 +20,8 @@ from reference_impls.protocols.ben_or.node import (
 from reference_impls.runtime.network import DELAY_BOUND, Network, PartiallySynchronous, Synchronous
 from tracekit.protocols import Simulation
 
-SOON, LATE = MILLISECOND, COORDINATOR_TIMEOUT + 10 * MILLISECOND
+SOON = MILLISECOND
+LATE = COORDINATOR_TIMEOUT + 10 * MILLISECOND
 
 
 class Adversary(Network):

@@ -13,7 +13,8 @@ from reference_impls.runtime.effects import Effect, Note, Persist, Send, SetTime
 from reference_impls.runtime.process import Stable
 from reference_impls.workloads.store_messages import Named
 
-ATTACK, RETREAT = "attack", "retreat"
+ATTACK = "attack"
+RETREAT = "retreat"
 ROUND = 40_000_000
 """The length of a round in ns. It exceeds the message delay and the clock skew."""
 
@@ -54,7 +55,8 @@ class General:
         self.random = random
         self.m = m
         self.battles = battles
-        self.battle, self.round = 0, 0
+        self.battle = 0
+        self.round = 0
         self.received: dict[Path, str] = {}
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:

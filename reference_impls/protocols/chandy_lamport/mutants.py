@@ -27,7 +27,8 @@ class MarkerAfterMessage(ChandyLamportNode):
         return []
 
     def send_transfer(self, to: str, transfer: Transfer) -> list[Effect]:
-        kept, self.kept = self.kept, []
+        kept = self.kept
+        self.kept = []
         return [*super().send_transfer(to, transfer), *kept]
 
 

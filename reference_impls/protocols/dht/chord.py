@@ -28,7 +28,8 @@ class ChordNode:
     ) -> None:
         self.peer = peer
         self.position = peer.position
-        self.predecessor, self.successors = predecessor, successors[:length]
+        self.predecessor = predecessor
+        self.successors = successors[:length]
         self.length = length
         self.known = self.sure = known
         self.fingers: dict[int, Peer] = {}
@@ -54,12 +55,14 @@ class ChordNode:
         while (links := (yield self._ask(self.successors[0]))) is None:
             self.sure = False
             self.successors = self.successors[1:] or (self.peer,)
-        successor, answer = self.successors[0], links
+        successor = self.successors[0]
+        answer = links
         while between(self.position, links.predecessor.position, successor.position):
             answer = yield self._ask(links.predecessor)
             if answer is None:
                 break  # only a live node may replace a live one (Zave 2012 shows what happens otherwise)
-            successor, links = links.predecessor, answer
+            successor = links.predecessor
+            links = answer
         self._adopt(successor, links)
         self.sure |= answer is not None
         yield Tell(successor.host, Notify(successor.position, self.peer, self.known))

@@ -65,7 +65,8 @@ class Administrator:
         """Sends the next order."""
         if self.agenda.over:
             return [Done()]
-        host, leave = self.away or self.random.choice(self.hosts), not self.away
+        host = self.away or self.random.choice(self.hosts)
+        leave = not self.away
         self.away = host if leave else ""
         return [Send(host, Order(leave)), self._pause()]
 

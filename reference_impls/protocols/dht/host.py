@@ -160,7 +160,8 @@ class DhtHost(Copies):
         """Maintains a node's links until the host leaves."""
         while self.nodes.get(node.position) is node:
             if node.known and not self.leaving:
-                before, following = node.predecessor.position, node.successors[0].position
+                before = node.predecessor.position
+                following = node.successors[0].position
                 self.note("state", node=node.position, status="member", predecessor=before, successor=following)
             links = node.links
             yield from node.stabilize()
@@ -216,7 +217,8 @@ class DhtHost(Copies):
         return lambda node: Fetch(node, command.key), enough
 
     def _finish(self, command: Command, call: str, owner: Peer, replies: Replies) -> None:
-        position, value = position_of(command.key, self.bits), command.value
+        position = position_of(command.key, self.bits)
+        value = command.value
         self.note("found", call=call, position=position, owner=owner.position)
         if value is None:
             value = next((reply.content for _, reply in replies.values() if reply.content is not None), None)

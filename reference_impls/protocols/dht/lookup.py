@@ -49,10 +49,12 @@ class Lookups(Procedures):
                 result: Route = step
                 return result
             if step is None:
-                failed, hop = (*failed, hop) if hop else failed, None
+                failed = (*failed, hop) if hop else failed
+                hop = None
             elif step.node.host == host:
                 yield Wait(PAUSE)
-                failed, hop = (), None
+                failed = ()
+                hop = None
             else:
                 hop = step.node
         return None
@@ -62,7 +64,8 @@ class Lookups(Procedures):
 
         Otherwise it names the "closest preceding node" that this host knows.
         """
-        position, members = question.position, self._members
+        position = question.position
+        members = self._members
         if not members or (question.node is not None and question.node not in self.nodes):
             return None
         for node in members:

@@ -22,7 +22,9 @@ class EventualReplica(Replica):
 
     def apply(self, update: Update) -> None:
         """Applies an update. All updates commute (Shapiro et al. 2011, section 2.4)."""
-        f, key, value = update.command.f, update.command.key, update.command.value
+        f = update.command.f
+        key = update.command.key
+        value = update.command.value
         if f == "write":
             super().apply(update)
             return

@@ -36,7 +36,8 @@ class TimeOnly(LamportNode):
         return own.time == min(stamp.time for stamp in self.queue.values())
 
 
-EXCLUSION, ORDER = "lock.mutual-exclusion", "lock.timestamp-order"
+EXCLUSION = "lock.mutual-exclusion"
+ORDER = "lock.timestamp-order"
 BUGS = by_name(
     Bug(
         Mutant(

@@ -102,14 +102,16 @@ class LockClient:
         """After a crash it remembers its last request number and its remaining work, but not its locks."""
         self._effects = []
         if stable.cells:
-            self.number, self.left = stable.cells["number"], stable.cells["left"]
+            self.number = stable.cells["number"]
+            self.left = stable.cells["left"]
             self._effects.append(Note({}, "lock.restart"))
         self._pause()
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
         """Starts a section, works, retries, gives up, or handles the end of the lease."""
-        self._effects, self.now = [], now_ns
+        self._effects = []
+        self.now = now_ns
         section = self.section
         if name == "next":
             self._begin()
@@ -128,7 +130,8 @@ class LockClient:
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
         """Handles a response from a server or from the storage."""
-        self._effects, self.now = [], now_ns
+        self._effects = []
+        self.now = now_ns
         section = self.section
         if isinstance(message, Answer) and message.status == "granted":
             self._on_granted(message)
@@ -196,7 +199,8 @@ class LockClient:
             return
         self.left -= 1
         number = self._next_number()
-        lock, wait = self.random.choice(self.locks), self.random.choice(WAITS)
+        lock = self.random.choice(self.locks)
+        wait = self.random.choice(WAITS)
         section = self.section = Section(number, lock, wait, self.now, self.random.randint(1, 3))
         self._effects += [
             Note({"lock.name": lock, "lock.wait_ns": wait}, "lock.request"),
@@ -224,7 +228,8 @@ class LockClient:
 
     def _extend(self, section: Section) -> None:
         assert section.token is not None, "it works with a lock only"
-        section.extension, section.asked_ns = self._next_number(), self.now
+        section.extension = self._next_number()
+        section.asked_ns = self.now
         self._send(self.server, Extend(section.extension, section.lock, section.token))
 
     def _write(self, section: Section) -> None:
@@ -247,7 +252,8 @@ class LockClient:
         if had:
             self._effects.append(Note(self._lock_fields(section), "lock.leave"))
         self._effects += [CancelTimer("lapse"), CancelTimer("work"), CancelTimer("give-up")]
-        section.number, section.extension = self._next_number(), 0
+        section.number = self._next_number()
+        section.extension = 0
         self._send_release(section)
 
     def _send_release(self, section: Section) -> None:

@@ -84,7 +84,8 @@ class TrustsItsClock(LockClient):
         return self.now + self.lease
 
 
-FENCING, LEASES = "lock.fencing", "lock.lease"
+FENCING = "lock.fencing"
+LEASES = "lock.lease"
 BUGS = by_name(
     Bug(
         Mutant("no-fencing", "the resource refuses a token below one that it has accepted (Kleppmann 2016)", FENCING),

@@ -101,7 +101,8 @@ class LockNode:
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
         """Handles a client's request, or a message from another server."""
-        self._effects, self.now = [], now_ns
+        self._effects = []
+        self.now = now_ns
         if isinstance(message, Acquire | Extend | Release):
             self._on_request(sender, message)
         elif isinstance(message, Prepare):
@@ -116,7 +117,8 @@ class LockNode:
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
         """Handles an election timeout, a heartbeat, the end of a lease, or a client's wait timeout."""
-        self._effects, self.now = [], now_ns
+        self._effects = []
+        self.now = now_ns
         what, _, which = name.partition(" ")
         if what == "silence":
             self._campaign()
@@ -143,7 +145,8 @@ class LockNode:
         if message.version.epoch >= self.epoch:
             self._follow(message.version.epoch)
             if message.version > self.version:
-                self.version, self.table = message.version, message.table
+                self.version = message.version
+                self.table = message.table
                 self._effects.append(Persist({"version": self.version, "table": self.table}))
         self._send(sender, Stored(self.epoch, message.version))
 
@@ -162,7 +165,8 @@ class LockNode:
             f"wait {client}" for asked in self.waiting.values() for client, _ in asked
         ]
         self._effects += [CancelTimer("beat"), *(CancelTimer(name) for name in timers)]
-        self.role, self.deciding = "follower", False
+        self.role = "follower"
+        self.deciding = False
         self.inbox.clear()
         self.waiting.clear()
         self.until.clear()
@@ -175,7 +179,8 @@ class LockNode:
 
     def _campaign(self) -> None:
         """Becomes a candidate for the next epoch that belongs to it."""
-        index, n = self.names.index(self.name), len(self.names)
+        index = self.names.index(self.name)
+        n = len(self.names)
         self.epoch += (index - self.epoch - 1) % n + 1
         self.role = "candidate"
         self.promises = {self.name: Promise(self.epoch, self.version, self.table)}
@@ -297,7 +302,8 @@ class LockNode:
 
     def _on_expire(self, request: Expire) -> None:
         """Expires the lease, unless it was extended or released while the expiry was queued."""
-        lock, hold = request.lock, self.table.holds[request.lock]
+        lock = request.lock
+        hold = self.table.holds[request.lock]
         if not hold.held or hold.token != request.token:
             return
         if self.now >= self.until[lock]:
@@ -328,7 +334,8 @@ class LockNode:
 
     def _store(self) -> None:
         self.version = Version(self.epoch, self.version.number + 1)
-        self.deciding, self.stored = True, {self.name}
+        self.deciding = True
+        self.stored = {self.name}
         self._effects.append(Persist({"version": self.version, "table": self.table}))
         self._send_table()
         self._on_majority()

@@ -59,10 +59,12 @@ class LockingWorkload:
         stage.on_event("lock.acquire", self._acquired)
         stage.start(STORAGE, self.make.storage, at_risk=True)
         locks = [f"l{i + 1}" for i in range(LOCKS)]
-        count, clients = self.simulation.operations, self.simulation.clients
+        count = self.simulation.operations
+        clients = self.simulation.clients
         self.active = clients
         for i in range(clients):
-            name, quota = f"c{i + 1}", count // clients + (i < count % clients)
+            name = f"c{i + 1}"
+            quota = count // clients + (i < count % clients)
             random = stage.random(name)
             lease = LEASES[self.simulation.settings["lease"]]
             make = partial(self.make.client, name, stage.nodes, STORAGE, locks, quota, random, lease)

@@ -47,7 +47,8 @@ class Machine:
 
     def restore(self, contents: Contents) -> None:
         """Replaces the state."""
-        self.store.values, self.store.sessions = dict(contents.values), dict(contents.sessions)
+        self.store.values = dict(contents.values)
+        self.store.sessions = dict(contents.sessions)
         self._sum = 0
         for key, value in contents.values.items():
             self._sum ^= _value(key, value)
@@ -74,7 +75,8 @@ class Machine:
 
     def _entries(self, command: Command) -> int:
         """The combined hash of the entries that a command may change."""
-        value, session = self.store.values.get(command.key), self.store.sessions.get(command.client)
+        value = self.store.values.get(command.key)
+        session = self.store.sessions.get(command.client)
         first = 0 if value is None else _value(command.key, value)
         return first if session is None else first ^ _session(command.client, *session)
 

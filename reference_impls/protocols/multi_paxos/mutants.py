@@ -55,7 +55,8 @@ class ApplyTwice(MultiPaxosNode):
 
     def _recover(self) -> None:
         assert isinstance(self.machine, Forgetful), "every incarnation starts with one, or with a copy of one"
-        self.applied, self.machine.deduplicates = 0, False
+        self.applied = 0
+        self.machine.deduplicates = False
         super()._recover()
         self.machine.deduplicates = True
 

@@ -36,7 +36,9 @@ CHECKPOINT = 25
 MAX_MISSED = 100
 """The maximum number of decisions in one message."""
 
-FOLLOWING, PREPARING, LEADING = "following", "preparing", "leading"
+FOLLOWING = "following"
+PREPARING = "preparing"
+LEADING = "leading"
 
 
 class MultiPaxosNode:
@@ -113,7 +115,8 @@ class MultiPaxosNode:
         Its own acceptor promises first. That puts the ballot on stable storage, so it is never reused.
         """
         n = len(self.members)
-        self.role, self.pending = PREPARING, {}
+        self.role = PREPARING
+        self.pending = {}
         self.ballot = self.promised = (max(self.promised, self.highest_seen) // n + 1) * n + self.rank
         self.promises = {self.name: tuple(self.accepted.values())}
         self._effects.append(Persist({"promised": self.promised}))
@@ -271,7 +274,8 @@ class MultiPaxosNode:
         """Follows another node that is leader or about to be."""
         if self.role == LEADING:
             self._effects.append(CancelTimer("heartbeat"))
-        self.role, self.pending = FOLLOWING, {}
+        self.role = FOLLOWING
+        self.pending = {}
         self._await_leader()
 
     def _on_refusal(self, sender: str, message: Refusal) -> None:

@@ -117,7 +117,9 @@ class PaxosNode:
         """Phase 1(a): selects a proposal number and sends a prepare request to the acceptors, itself included."""
         attempt = self.attempts[instance]
         attempt.ballot = ballot = self._next_ballot(instance)
-        attempt.promises, attempt.proposal, attempt.acceptors = {}, None, set()
+        attempt.promises = {}
+        attempt.proposal = None
+        attempt.acceptors = set()
         self.tried[instance] = self.promised[instance] = ballot
         attempt.promises[self.name] = self.accepted.get(instance)
         self._persist(instance, "tried", "promised")
@@ -178,7 +180,8 @@ class PaxosNode:
 
     def _on_prepare(self, sender: str, message: Prepare) -> None:
         """Phase 1(b): a number greater than that of any prepare request answered before gets a promise."""
-        instance, ballot = message.instance, message.ballot
+        instance = message.instance
+        ballot = message.ballot
         promised = self.promised.get(instance, 0)
         if self._may_promise(ballot, promised):
             self.promised[instance] = ballot
@@ -190,7 +193,8 @@ class PaxosNode:
 
     def _on_accept(self, sender: str, message: Accept) -> None:
         """Phase 2(b): P1a: accepts unless it has answered a prepare request with a greater number."""
-        instance, proposal = message.instance, message.proposal
+        instance = message.instance
+        proposal = message.proposal
         promised = self.promised.get(instance, 0)
         if not self._may_accept(proposal.ballot, promised):
             self._effects.append(Send(sender, Refusal(instance, proposal.ballot, promised)))

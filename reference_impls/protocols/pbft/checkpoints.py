@@ -13,7 +13,8 @@ class Checkpoints(Replica):
 
     def _take_checkpoint(self) -> None:
         """Takes a checkpoint, and sends the digest of its state to all others (4.3)."""
-        sequence, state = self.executed, self.machine.digest
+        sequence = self.executed
+        state = self.machine.digest
         self.states[sequence] = self.machine.contents()
         self._send_all(Checkpoint(sequence, state))
         self._collect(self.name, Checkpoint(sequence, state))
@@ -24,7 +25,8 @@ class Checkpoints(Replica):
 
     def _collect(self, signer: str, message: Checkpoint) -> None:
         """Collects checkpoint messages. A quorum of them for one state proves it correct (4.3)."""
-        sequence, state = message.sequence, message.state
+        sequence = message.sequence
+        state = message.state
         self.checkpoints.setdefault((sequence, state), []).append(signer)
         signers = self._distinct(self.checkpoints[sequence, state])
         if len(signers) >= self._proof_needed():
@@ -58,12 +60,14 @@ class Checkpoints(Replica):
 
     def _on_state(self, sender: str, message: State) -> None:
         """Installs another replica's stable checkpoint, if its proof is valid (4.3, end of 4.4)."""
-        proof, machine = message.stable, Machine()
+        proof = message.stable
+        machine = Machine()
         machine.restore(message.contents)
         proven = len(self._distinct(proof.signers)) >= self._proof_needed() and machine.digest == proof.state
         if not proven or proof.sequence <= self.executed:
             return
-        self.machine, self.executed = machine, proof.sequence
+        self.machine = machine
+        self.executed = proof.sequence
         self.states[proof.sequence] = message.contents
         self._effects.append(Note({"smr.index": proof.sequence, "smr.state": proof.state}, "pbft.install_state"))
         self._prove(proof)

@@ -41,6 +41,7 @@ class PbftClient(KvClient):
 
     def _ask(self, command: Command) -> Sequence[Effect]:
         """Sends a request to the primary first, and to all replicas after a timeout (4.1)."""
-        again, self.asked = self.asked == command.number, command.number
+        again = self.asked == command.number
+        self.asked = command.number
         to = self.servers if again else [self.servers[self.view % len(self.servers)]]
         return [*(Send(server, self.request(command)) for server in to), SetTimer("retry", RETRY)]

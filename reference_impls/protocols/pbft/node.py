@@ -135,7 +135,8 @@ class PbftNode(Views):
         for sequence, (proposal, backups) in self.prepared.items():
             if self.accepted.get(sequence) == proposal:
                 self.open.discard(sequence)
-                self.prepares[proposal], self.commits[proposal] = list(backups), [self.name]
+                self.prepares[proposal] = list(backups)
+                self.commits[proposal] = [self.name]
 
     def _progress(self) -> object:
         return self.view, self.active, self.executed

@@ -59,7 +59,8 @@ class Ordering(Checkpoints):
 
     def _on_pre_prepare(self, sender: str, message: PrePrepare) -> None:
         """A backup accepts the proposal of its view's primary, and broadcasts a prepare (4.2)."""
-        proposal, request = message.proposal, message.request
+        proposal = message.proposal
+        request = message.request
         if not (self.active and proposal.view == self.view and sender == self._primary(self.view) != self.name):
             return
         if self._is_free(proposal) and self._is_signed(request) and self._is_digest(proposal.digest, request):

@@ -40,7 +40,8 @@ class Replica:
         self.others = [member for member in members if member != name]
         self.f = (len(members) - 1) // 3
         self.random = random
-        self.view, self.active = 0, True
+        self.view = 0
+        self.active = True
         self.new_view: NewView | None = None
         self.accepted: dict[int, Proposal] = {}
         self.open: set[int] = set()
@@ -51,7 +52,8 @@ class Replica:
         self.view_changes: dict[int, dict[str, ViewChange]] = {}
         self.requests: dict[str, Request] = {}
         self.waiting: dict[str, None] = {}
-        self.machine, self.executed = Machine(), 0
+        self.machine = Machine()
+        self.executed = 0
         self.stable = Stable(0, self.machine.digest, ())
         self.states: dict[int, Contents] = {0: self.machine.contents()}
         self.ahead = 0

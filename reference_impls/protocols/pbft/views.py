@@ -16,8 +16,11 @@ class Views(Ordering):
 
     def _change_view(self, view: int) -> None:
         """Leaves the current view, and broadcasts what is prepared here (4.4)."""
-        self.view, self.active, self.new_view = view, False, None
-        self.accepted, self.open = {}, set()
+        self.view = view
+        self.active = False
+        self.new_view = None
+        self.accepted = {}
+        self.open = set()
         self._effects.append(Persist({"view": (view, None)}))
         message = ViewChange(view, self.stable, tuple(self.prepared.values()))
         self.view_changes.setdefault(view, {})[self.name] = message
@@ -29,7 +32,8 @@ class Views(Ordering):
 
     def _is_valid(self, message: ViewChange) -> bool:
         """Whether the checkpoint and everything in P are proven (4.4)."""
-        last, quorum = message.stable.sequence, self._quorum()
+        last = message.stable.sequence
+        quorum = self._quorum()
         return (last == 0 or len(self._distinct(message.stable.signers)) >= self._proof_needed()) and all(
             proposal.view < message.view
             and last < proposal.sequence <= last + WINDOW
@@ -86,14 +90,17 @@ class Views(Ordering):
 
     def _enter(self, message: NewView) -> None:
         """Enters a view: adopts the latest stable checkpoint and O, for which backups send prepares (4.4)."""
-        self.view, self.active, self.new_view = message.view, True, message
+        self.view = message.view
+        self.active = True
+        self.new_view = message
         self._effects.append(Persist({"view": (self.view, message)}))
         self._effects.append(Note({"pbft.view": self.view}, "pbft.enter_view"))
         self._prove(latest_stable(change for _, change in message.view_changes))
         self.view_changes = {view: changes for view, changes in self.view_changes.items() if view > self.view}
         self.prepares = {proposal: names for proposal, names in self.prepares.items() if proposal.view >= self.view}
         self.commits = {proposal: names for proposal, names in self.commits.items() if proposal.view >= self.view}
-        self.accepted, self.open = {}, set()
+        self.accepted = {}
+        self.open = set()
         for proposal in message.proposals:
             if proposal.sequence > self.stable.sequence:
                 self._accept(proposal)

@@ -80,7 +80,8 @@ class Administrator:
 
     def _draw_request(self) -> AdminRequest:
         """Draws a new leader, or a new configuration with at least a majority as voters and some others as learners."""
-        draw, servers = self.random, list(self.servers)
+        draw = self.random
+        servers = list(self.servers)
         if not self.agenda.members or draw.random() < TRANSFERS:
             return AdminRequest(self.number, leader=draw.choice(servers))
         voters = draw.sample(servers, draw.randint(len(servers) // 2 + 1, len(servers)))

@@ -29,7 +29,8 @@ class Elections(Server):
 
     def _on_leader_contact(self, leader: str) -> None:
         """Follows this term's leader (5.2), and disregards vote requests for the minimum election timeout (6)."""
-        self.role, self.leader = FOLLOWER, leader
+        self.role = FOLLOWER
+        self.leader = leader
         self._await_leader()
         self._disregard_votes()
 
@@ -51,8 +52,10 @@ class Elections(Server):
             self._effects.append(CancelTimer("heartbeat"))
             self._await_leader()
         if term > self.term:
-            self.term, self.vote = term, ""
-        self.role, self.leader = FOLLOWER, ""
+            self.term = term
+            self.vote = ""
+        self.role = FOLLOWER
+        self.leader = ""
 
     def _election_timed_out(self) -> None:
         """Starts an election because no leader was heard from (5.2).
@@ -68,7 +71,8 @@ class Elections(Server):
 
     def _become_pre_candidate(self) -> None:
         """Thesis 9.6: first asks whether a majority would vote for it, without changing any term."""
-        self.role, self.leader = PRE_CANDIDATE, ""
+        self.role = PRE_CANDIDATE
+        self.leader = ""
         self.votes = {self.name}
         self._await_leader()
         self._record("raft.become_pre_candidate")
@@ -79,7 +83,8 @@ class Elections(Server):
 
     def _become_candidate(self, transfer: bool = False) -> None:
         """Figure 2, candidates: increment currentTerm, vote for self, reset the timer, ask all others."""
-        self.role, self.leader = CANDIDATE, ""
+        self.role = CANDIDATE
+        self.leader = ""
         self.term += 1
         self.vote = self.name
         self.votes = {self.name}

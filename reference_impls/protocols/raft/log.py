@@ -133,5 +133,6 @@ class Log:
         """
         retained = self.base <= index <= self.last_index and self.term_at(index) == term
         self.entries = self.entries[index - self.base :] if retained else []
-        self.base, self.base_term = index, term
+        self.base = index
+        self.base_term = term
         return retained

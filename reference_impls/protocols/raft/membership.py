@@ -13,7 +13,9 @@ class Membership(Server):
 
     def _begin_to_lead(self) -> None:
         super()._begin_to_lead()
-        self.goal, self.transfer, self.handed_over = None, "", False
+        self.goal = None
+        self.transfer = ""
+        self.handed_over = False
 
     # Which configuration is in use
 
@@ -50,7 +52,8 @@ class Membership(Server):
         if message.voters:
             self.goal = (message.voters, message.learners)
         elif message.leader in self.configuration.voters and message.leader != self.name:
-            self.transfer, self.handed_over = message.leader, False
+            self.transfer = message.leader
+            self.handed_over = False
             # Thesis 3.10: if the transfer does not complete within about an election timeout, it is abandoned
             self._effects.append(SetTimer("transfer", ELECTION_TIMEOUT[0]))
         self._reply(sender, AdminResponse(message.number, "ok"))

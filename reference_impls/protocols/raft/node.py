@@ -56,7 +56,8 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
             fields |= {"raft.log_from": 1, "raft.entry_terms": [], "raft.entry_digests": []}
             fields |= {"raft.effective": self.effective}
         self._effects.append(Note(fields, "raft.restart" if stable.cells else "raft.init"))
-        self._recorded, self._recorded_commit = (self._shown_role, self.term, self.vote), self.commit
+        self._recorded = (self._shown_role, self.term, self.vote)
+        self._recorded_commit = self.commit
         if not stable.cells:
             self._effects.append(Persist({"term": self.term, "vote": self.vote}))
         self._await_leader()
@@ -64,7 +65,8 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
 
     def _restore(self, stable: Stable) -> None:
         """Restores the persisted state."""
-        self.term, self.vote = stable.cells.get("term", 0), stable.cells.get("vote", "")
+        self.term = stable.cells.get("term", 0)
+        self.vote = stable.cells.get("vote", "")
         self.used = stable.cells.get("used", 0)
         self.snapshot = stable.cells.get("snapshot")
         if self.snapshot:
@@ -81,7 +83,8 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
         """Handles a message from a server, a client or an administrator."""
-        self._effects, self.now = [], now_ns
+        self._effects = []
+        self.now = now_ns
         if isinstance(message, ClientRequest):
             self._on_request(sender, message.command)
         elif isinstance(message, AdminRequest):
@@ -96,7 +99,8 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
         """Handles the election timeout, the end of the quiet period, a transfer timeout or a heartbeat."""
-        self._effects, self.now = [], now_ns
+        self._effects = []
+        self.now = now_ns
         if name == "election":
             self._election_timed_out()
         elif name == "quiet":

@@ -23,7 +23,8 @@ class Reads(Server):
         self.pending.clear()
         self.lease_void = False
         self.begun.clear()
-        self.confirmed, self.confirmed_at = self.round, self.now
+        self.confirmed = self.round
+        self.confirmed_at = self.now
         self.no_op = self.log.last_index + 1
         self._begin_round()
 

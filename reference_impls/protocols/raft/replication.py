@@ -19,7 +19,8 @@ class Replication(Server):
 
     def _lead(self) -> None:
         """Figure 2, leaders: the actions upon election."""
-        self.role, self.leader = LEADER, self.name
+        self.role = LEADER
+        self.leader = self.name
         self._begin_to_lead()
         self._effects += CancelTimer("election"), SetTimer("heartbeat", HEARTBEAT)
         first = self._entries_from(self.log.last_index + 1)
@@ -71,7 +72,9 @@ class Replication(Server):
             self._send(sender, AppendEntriesResponse(self.term, False))
             return
         self._on_leader_contact(sender)
-        previous, entries, log = message.prev_log_index, message.entries, self.log
+        previous = message.prev_log_index
+        entries = message.entries
+        log = self.log
         if previous < log.base:  # 7: the snapshot's entries are committed, so they match the leader's
             entries = entries[log.base - previous :]
             previous = log.base

@@ -19,7 +19,11 @@ ELECTION_TIMEOUT = (150 * MILLISECOND, 300 * MILLISECOND)
 HEARTBEAT = 50 * MILLISECOND
 """The heartbeat interval, well below the election timeout (5.2, 5.6)."""
 
-FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER, LEARNER = "follower", "pre-candidate", "candidate", "leader", "learner"
+FOLLOWER = "follower"
+PRE_CANDIDATE = "pre-candidate"
+CANDIDATE = "candidate"
+LEADER = "leader"
+LEARNER = "learner"
 
 
 class Server(ABC):
@@ -126,7 +130,8 @@ class Server(ABC):
         """Figure 2: reinitializes the leader's volatile state after an election. Each concern adds its own."""
         self.next = dict.fromkeys(self.others, self.log.last_index + 1)
         self.match = dict.fromkeys(self.others, 0)
-        self.waiting, self.asked = set(), set()
+        self.waiting = set()
+        self.asked = set()
 
     @abstractmethod
     def _append(self, entry: Entry) -> None:
@@ -236,16 +241,19 @@ class Server(ABC):
 
     def _record_log(self, fields: dict[str, Any], cells: dict[str, Any]) -> None:
         """Persists a snapshot and the log after it atomically."""
-        snapshot, changed = self._taken, self._changed_from
+        snapshot = self._taken
+        changed = self._changed_from
         if snapshot:
-            fields["raft.snapshot_index"], fields["raft.snapshot_term"] = snapshot.last_index, snapshot.last_term
+            fields["raft.snapshot_index"] = snapshot.last_index
+            fields["raft.snapshot_term"] = snapshot.last_term
             fields["raft.snapshot_digest"] = snapshot.digest
         if changed:
             entries = self.log.since(changed)
             fields["raft.log_from"] = changed
             fields["raft.entry_terms"] = [entry.term for entry in entries]
             fields["raft.entry_digests"] = [entry.digest for entry in entries]
-            fields["raft.last_index"], fields["raft.last_term"] = self.log.last_index, self.log.last_term
+            fields["raft.last_index"] = self.log.last_index
+            fields["raft.last_term"] = self.log.last_term
             if self.configurations[-1][0] >= changed:
                 fields["raft.entry_configurations"] = [
                     entry.command.recorded if isinstance(entry.command, Configuration) else "" for entry in entries
@@ -254,7 +262,8 @@ class Server(ABC):
             self._effects.append(Persist({**cells, "snapshot": snapshot}, 1, self.log.since(self.log.base + 1)))
         else:
             self._effects.append(Persist(cells, changed - self.log.base, self.log.since(changed)))
-        self._taken, self._changed_from = None, 0
+        self._taken = None
+        self._changed_from = 0
 
     def _answer(self, command: Command, ok: bool, value: str | None) -> None:
         self._reply(command.client, ClientResponse(command.number, "ok" if ok else "fail", value))

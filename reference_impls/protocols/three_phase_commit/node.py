@@ -33,7 +33,10 @@ from reference_impls.workloads.transactions import Request
 
 GAP = 1_000_000
 """The pause between the sends of one broadcast, so that a crash can interrupt it."""
-UNCERTAIN, COMMITTABLE, COMMITTED, ABORTED = "uncertain", "committable", "committed", "aborted"
+UNCERTAIN = "uncertain"
+COMMITTABLE = "committable"
+COMMITTED = "committed"
+ABORTED = "aborted"
 DECIDED = {COMMIT: COMMITTED, ABORT: ABORTED}
 
 
@@ -133,7 +136,8 @@ class ThreePhaseCommitNode(Site):
 
     def _round(self, t: Transaction, phase: str, messages: Sequence[tuple[str, Message]]) -> None:
         """Starts a round. It replaces unsent messages, so a site that was not asked yet gets the decision instead."""
-        t.phase, t.awaited = phase, {site for site, _ in messages}
+        t.phase = phase
+        t.awaited = {site for site, _ in messages}
         t.unsent = list(messages)
         if phase:
             self._start_timer("wait", t.txn, t.round_ns)
@@ -177,7 +181,8 @@ class ThreePhaseCommitNode(Site):
         """The coordinator sends VOTE-REQ to all participants, and casts its own vote immediately."""
         if message.txn in self.transactions:
             return  # a duplicate request
-        participants, keys = self.sites(message.keys), self.share(message.keys, self.name)
+        participants = self.sites(message.keys)
+        keys = self.share(message.keys, self.name)
         t = Transaction(message.txn, self.name, participants, keys, client=client)
         self.transactions[t.txn] = t
         conflict = self.locks.conflict(keys)
@@ -271,7 +276,9 @@ class ThreePhaseCommitNode(Site):
 
     def _adopt(self, t: Transaction, decision: str, **fields: Any) -> None:
         """Decides, and records that as part of the current event."""
-        t.state, t.phase, t.unsent = DECIDED[decision], "", []
+        t.state = DECIDED[decision]
+        t.phase = ""
+        t.unsent = []
         self._write(Record(decision, t.txn))
         self._note(t.txn, decision=decision, **fields)
         self.locks.release(t.keys, t.txn)
@@ -325,7 +332,8 @@ class ThreePhaseCommitNode(Site):
         if t.recovering and not t.decided:
             return
         if not t.decided:
-            t.coordinator, t.phase = sender, ""
+            t.coordinator = sender
+            t.phase = ""
             before = t.participants[: t.participants.index(sender)]
             t.up = [site for site in t.up if site == self.name or site not in before]
             self._await_coordinator(t)

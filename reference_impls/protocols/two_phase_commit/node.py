@@ -105,12 +105,14 @@ class TwoPhaseCommitNode(Site):
         """Step 1: the coordinator sends VOTE-REQ to all participants, and casts its own vote immediately."""
         if message.txn in self.transactions:
             return  # a duplicate request
-        participants, keys = self.sites(message.keys), self.share(message.keys, self.name)
+        participants = self.sites(message.keys)
+        keys = self.share(message.keys, self.name)
         t = Transaction(message.txn, self.name, participants, keys, client=client, wanted=message.keys)
         self.transactions[t.txn] = t
         conflict = self.locks.conflict(keys)
         if conflict:
-            t.vote, t.decision = NO, ABORT
+            t.vote = NO
+            t.decision = ABORT
             self._write(Record(ABORT, t.txn))
             self._note(t.txn, "commit.begin", participants=participants, vote=NO, decision=ABORT, reason=conflict)
             self._answer(client, t.txn, ABORT)
@@ -281,7 +283,8 @@ class TwoPhaseCommitNode(Site):
                 ended.add(txn)
             else:
                 t = self._get_or_create(txn, "")
-                t.decision, t.vote = record.kind, t.vote or NO
+                t.decision = record.kind
+                t.vote = t.vote or NO
         return ended
 
     def _recover(self, t: Transaction) -> None:

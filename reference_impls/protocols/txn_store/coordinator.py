@@ -60,7 +60,10 @@ class Coordinator:
     """Coordinates the transactions that clients sent to one node. Each timer is named after its transaction."""
 
     def __init__(self, members: Sequence[str], disk: Disk, effects: list[Effect]) -> None:
-        self.members, self.oracle, self.disk, self.effects = members, members[0], disk, effects
+        self.members = members
+        self.oracle = members[0]
+        self.disk = disk
+        self.effects = effects
         self.decisions: dict[str, Decision] = disk.table("decisions")
         self.rounds: dict[str, Round] = {}
 
@@ -104,7 +107,8 @@ class Coordinator:
 
     def _transaction(self, txn: str, steps: list[list[Any]]) -> Procedure:
         start = yield from self._begin(txn)
-        reads, writes = list[Span](), dict[int, int]()
+        reads: list[Span] = []
+        writes: dict[int, int] = {}
         for step in steps:
             f, key, value = step
             if f == "w":

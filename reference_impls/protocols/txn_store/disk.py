@@ -12,7 +12,8 @@ class Disk:
     """Tables of immutable rows, kept as a redo log. A change is stable before any later effect of its step."""
 
     def __init__(self, stable: Stable, effects: list[Effect]) -> None:
-        self.effects, self.length = effects, len(stable.log)
+        self.effects = effects
+        self.length = len(stable.log)
         self.tables: dict[str, dict[Any, Any]] = {}
         for change in stable.log:
             self._apply(*change)

@@ -38,7 +38,8 @@ class StoreNode:
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
         """Replays the log. Calls that were waiting are forgotten; their coordinators repeat them."""
-        disk, (coordinator, shard, oracle) = Disk(stable, self.effects), self.parts
+        disk = Disk(stable, self.effects)
+        coordinator, shard, oracle = self.parts
         self.coordinator: Coordinator = coordinator(self.members, disk, self.effects)
         self.shard: Shard = shard(disk)
         self.oracle: Oracle = oracle(disk)
@@ -58,7 +59,8 @@ class StoreNode:
             case Read() | Prepare():
                 self._serve(sender, message)
             case Finish():
-                waiting, self.waiting = self.waiting, {}
+                waiting = self.waiting
+                self.waiting = {}
                 for call, caller in {message: sender, **waiting}.items():
                     self._serve(caller, call)
         return self._flush()

@@ -93,7 +93,8 @@ class Client:
 
     def close(self) -> None:
         """Marks it as finished, and its log as complete."""
-        self.up, self.done = False, True
+        self.up = False
+        self.done = True
         if self._host is not None:
             self._host.stop()
         self._recorder.close()

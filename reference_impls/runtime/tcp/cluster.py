@@ -54,7 +54,8 @@ class ProcessCluster:
         self._faults = Recorder(log_of(folder, NEMESIS), NEMESIS, time_ns=self._time_ns)
         self._secret = secrets.token_hex(16)
         self._proxy = Proxy(self.network, self._now, self._secret)
-        self._proxy.on_hello, self._proxy.on_notification = self._connected, self._on_notification
+        self._proxy.on_hello = self._connected
+        self._proxy.on_notification = self._on_notification
         self._proxy.on_error = self._fail
         self._port = 0
         self._running = False

@@ -188,7 +188,8 @@ class Host:
                 self._notify_if_watched(effect.name)
             case Send() | Reply():
                 self.storage.force()
-                name, fields = effect.message.event, effect.message.fields()
+                name = effect.message.event
+                fields = effect.message.fields()
                 context = self.recorder.send(name, to=effect.to, fields=fields)
                 self.send(Envelope(self.recorder.process, effect.to, context, dumps(effect.message)))
             case Operation():

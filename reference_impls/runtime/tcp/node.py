@@ -97,7 +97,9 @@ async def run(job: Job) -> bool:
     design = design_of(job.protocol)
     mutant = job.simulation.mutant
     plan = Plan(design, job.simulation, design.bugs[mutant] if mutant else None, Schedule())
-    name, folder, time_ns = plan.nodes[job.index], Path(job.folder), clock(job.epoch_ns)
+    name = plan.nodes[job.index]
+    folder = Path(job.folder)
+    time_ns = clock(job.epoch_ns)
     recorder = Recorder(log_of(folder, name), name, time_ns=time_ns, restarts=False)
     storage = Storage(journal_of(folder, name), lambda: recorder.events)
     process = plan.make_node(job.index, Random(f"{job.simulation.seed}/{name}/{job.incarnation}"))

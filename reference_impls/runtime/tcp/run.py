@@ -90,7 +90,8 @@ async def _run(plan: Plan, folder: Path, caught: list[int]) -> ProcessCluster:
 @contextmanager
 def _signals(caught: list[int]) -> Iterator[None]:
     """Makes SIGTERM and SIGHUP shut the run down cleanly first, as asyncio already does for SIGINT."""
-    task, loop = asyncio.current_task(), asyncio.get_running_loop()
+    task = asyncio.current_task()
+    loop = asyncio.get_running_loop()
     assert task is not None, "this is one"
 
     def end(number: int) -> None:

@@ -81,15 +81,19 @@ def test_causes_agree_with_the_whole_run(protocol, mutant):
     for seed in range(4):
         run = protocols()[protocol].simulate(Simulation(3, seed, "async", mutant=mutant, operations=120), None)
         result = tracekit.analyze(run, check="consistency.linearizable")
-        execution, trace = result.execution, result.execution.trace
-        time, operations = trace.get("true_time_ns").values, execution.operations
+        execution = result.execution
+        trace = result.execution.trace
+        time = trace.get("true_time_ns").values
+        operations = execution.operations
         for violation in (violation for violation in result.violations if violation.cause):
-            found, read = violation.cause, trace.find(violation.culprit)
+            found = violation.cause
+            read = trace.find(violation.culprit)
             response = execution.program_order.of_process(trace.process[read])[trace.seq[read] - 1]
             assert trace.fields(response)["peer"] == found.server
             assert {event.event for event in violation.events} <= {event.event for event in found.events}
             if found.code == "late-write":
-                write, arrival = miss_of(violation, execution).write, trace.find(found.events[-1].event)
+                write = miss_of(violation, execution).write
+                arrival = trace.find(found.events[-1].event)
                 assert trace.event(arrival).startswith(f"{found.server}:")
                 assert time[arrival] >= time[execution.messages.send_of[response]]
                 for row in operations.completion[operations.completion >= 0].tolist():

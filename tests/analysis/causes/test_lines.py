@@ -220,7 +220,8 @@ def test_who_wrote_a_line_and_what_it_says(line, names, stage):
 def healthy(folder, *at_replica_2):
     """The logs without their stale read, and with more lines in replica-2's."""
     files = write(folder, STORIES["had-write"])
-    api, replica = folder / "api.log", folder / "replica-2.log"
+    api = folder / "api.log"
+    replica = folder / "replica-2.log"
     api.write_text(api.read_text().replace("value=7 node=replica-2", "value=8 node=replica-2"))
     replica.write_text(replica.read_text() + "".join(f"2026-03-01 10:00:00,{line}\n" for line in at_replica_2))
     return files

@@ -33,7 +33,8 @@ class Script:
     exists = True
 
     def __init__(self, pieces, closes=True):
-        self.pieces, self.closes = list(pieces), closes
+        self.pieces = list(pieces)
+        self.closes = closes
 
     def state(self):
         return {}
@@ -92,7 +93,8 @@ def at_random_paces(paths, draw, rounds):
     """Cuts each log at any bytes. A log may pause for many rounds."""
     scripts = {}
     for path in paths:
-        data, pace = path.read_bytes(), draw.choice([0.3, 1, 1, 3])
+        data = path.read_bytes()
+        pace = draw.choice([0.3, 1, 1, 3])
         cuts = sorted(round(len(data) * draw.random() ** pace) for _ in range(rounds - 1))
         scripts[str(path)] = Script(data[start:end] for start, end in zip([0, *cuts], [*cuts, len(data)], strict=True))
     return scripts
@@ -105,7 +107,8 @@ def compare(file, seed, horizon, split, rounds=5, without=()):
         whole = tracekit.analyze(paths)
         result, screen = follow(at_random_paces(paths, random.Random(f"{seed}{Path(file).name}"), rounds), horizon)
     expected = {check.check: check.verdict for check in whole.checks}
-    outcomes, wrong = Counter(early=screen.early, printed=len(screen.violations)), []
+    outcomes = Counter(early=screen.early, printed=len(screen.violations))
+    wrong = []
     followed = {check.check: check.verdict for check in result.checks}
     for name in {check.check for check in (*whole.required, *result.required)} | {"the run"}:
         first = expected.get(name, Verdict.NOT_APPLICABLE) if name != "the run" else whole.verdict
@@ -131,7 +134,8 @@ def main():
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--split", action="store_true")
     parser.add_argument("--without", action="append", default=[], help="a column to leave out")
-    args, total = parser.parse_args(), Counter()
+    args = parser.parse_args()
+    total = Counter()
     for file in args.files:
         outcomes, wrong = compare(file, args.seed, args.horizon, args.split, args.rounds, args.without)
         total.update({key: number for key, number in outcomes.items() if key[0] != "?"})

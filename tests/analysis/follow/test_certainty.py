@@ -47,7 +47,8 @@ def test_a_log_that_lags_may_have_the_write(value, verdict):
 
 
 def test_a_coarse_clock_does_not_order_the_lines_of_two_logs():
-    reader, writer = call("c1", "read", 2, 95, 100), [call("c2", "write", 1, 90, 100), b"", call("c2", "write", 2, 100)]
+    reader = call("c1", "read", 2, 95, 100)
+    writer = [call("c2", "write", 1, 90, 100), b"", call("c2", "write", 2, 100)]
     result, screen = follow({"a": Script([call("c1", "write", 0, 10) + reader + END]), "b": Script([*writer, END])})
     assert result.verdict is Verdict.HOLDS and not screen.violations
 

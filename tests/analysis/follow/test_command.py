@@ -31,7 +31,8 @@ class Following:
     """A running command. Its two outputs come through one pipe."""
 
     def __init__(self, process):
-        self.process, self.text = process, ""
+        self.process = process
+        self.text = ""
 
     def until(self, words):
         for text in self.process.stdout:
@@ -109,7 +110,8 @@ def test_a_silent_log_is_named_and_ctrl_c_gives_the_verdict():
 def test_a_terminal_has_one_changing_line_and_no_events_are_no_pass():
     controller, terminal = os.openpty()
     command = [sys.executable, "-m", "tracekit", "analyze", "--follow", str(LOG), "--format", "json"]
-    env, shown = {**os.environ, "PYTHONPATH": str(ROOT)}, b""
+    env = {**os.environ, "PYTHONPATH": str(ROOT)}
+    shown = b""
     with subprocess.Popen(command, env=env, stdout=subprocess.PIPE, stderr=terminal) as process:
         os.close(terminal)
         try:

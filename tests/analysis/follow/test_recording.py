@@ -34,7 +34,8 @@ def test_stale_reads_of_a_real_server_show_while_the_faults_run(tmp_path):
 
 @pytest.mark.usefixtures("in_own_folder")
 def test_transactions_are_followed_too(capsys):
-    run, violated = Run(model="list-append", claims=("isolation.serializable",)), threading.Event()
+    run = Run(model="list-append", claims=("isolation.serializable",))
+    violated = threading.Event()
     history = History(run)
 
     def transaction(client, kind, *steps):

@@ -47,7 +47,8 @@ def verdicts(result):
 
 def going_on(scripts):
     for script in scripts.values():
-        script.pieces, script.closes = [*script.pieces, b"", b""], False
+        script.pieces = [*script.pieces, b"", b""]
+        script.closes = False
     return scripts
 
 

@@ -16,7 +16,10 @@ class Reader:
 
     def __init__(self, path, restarts, size=3):
         self.size = size
-        self.path, self.restarts, self.tail, self.lost = path, restarts, Tail(path), []
+        self.path = path
+        self.restarts = restarts
+        self.tail = Tail(path)
+        self.lost = []
 
     def __call__(self):
         if self.restarts:
@@ -25,7 +28,8 @@ class Reader:
         data = b""
         while True:
             chunk = self.tail.read(self.size)
-            data, self.lost = data + chunk.data, self.lost + ([chunk.lost] if chunk.lost else [])
+            data = data + chunk.data
+            self.lost = self.lost + ([chunk.lost] if chunk.lost else [])
             if not chunk.has_more:
                 return data
 
@@ -112,6 +116,7 @@ def test_a_feed_ends_only_after_its_last_bytes():
     feed = Feed()
     feed.write(b"abcd")
     feed.close()
-    first, second = feed.read(3), feed.read(3)
+    first = feed.read(3)
+    second = feed.read(3)
     assert (first.data, first.has_more, first.is_closed) == (b"abc", True, False)
     assert (second.data, second.has_more, second.is_closed) == (b"d", False, True)

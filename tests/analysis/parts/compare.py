@@ -34,7 +34,8 @@ def in_parts(trace, rows, horizon=5000, memory=1 << 34, **settings):
     """Analyses a trace in parts and pieces of about this many rows. No check that has a cut may run whole."""
     log = log_in_memory(trace, rows)
     with scratch_folder(None) as scratch:
-        place, given = Workplace(Local(memory), scratch), Settings(**settings)
+        place = Workplace(Local(memory), scratch)
+        given = Settings(**settings)
         return analyze_in_parts(LargeRun.of(log.sample, [log]), given, given.options, Sizes(rows, horizon, rows), place)
 
 
@@ -102,7 +103,8 @@ def main():
     parser.add_argument("--horizon", type=int, default=5000)
     parser.add_argument("--check", action="append", default=[], help="require only these checks")
     parser.add_argument("--show", default="*", help="count only these checks")
-    args, total = parser.parse_args(), Counter()
+    args = parser.parse_args()
+    total = Counter()
     for file in args.files:
         for trace in read_traces(file):
             rows = random_rows(trace, f"{args.seed}{file}", (args.parts, args.parts) if args.parts else (2, 6))

@@ -18,8 +18,13 @@ def history(seed, operations=120, **fixed):
         "silent": draw.choice([0, 0, 0.01]), "skew": draw.choice([0, 0, 0, 3]),
         "fail": draw.choice(["", ":fail=asserts"]),
     } | fixed  # fmt: skip
-    store, rows, calls, late = dict.fromkeys(range(how["keys"]), how["initial"]), [], {}, []
-    names, written, begun = [f"c{k}" for k in range(how["clients"])], [], 0
+    store = dict.fromkeys(range(how["keys"]), how["initial"])
+    rows = []
+    calls = {}
+    late = []
+    names = [f"c{k}" for k in range(how["clients"])]
+    written = []
+    begun = 0
 
     def emit(client, kind, call, value):
         key = call["key"] if how["keys"] > 1 and (kind == "invoke" or not how["terse"]) else None
@@ -32,7 +37,8 @@ def history(seed, operations=120, **fixed):
         })  # fmt: skip
 
     def apply(call):
-        key, value = call["key"], call["value"]
+        key = call["key"]
+        value = call["value"]
         call["kind"], call["result"] = "ok", store[key] if call["f"] == "read" else value
         if call["f"] == "write" or (call["f"] == "cas" and store[key] == value[0]):
             store[key] = value if call["f"] == "write" else value[1]
@@ -45,7 +51,8 @@ def history(seed, operations=120, **fixed):
             apply(late.pop(0))
         if (call := calls.get(client)) is None and begun < operations:
             begun += 1
-            key, new = draw.randrange(how["keys"]), draw.randint(1, how["values"]) if how["values"] else begun
+            key = draw.randrange(how["keys"])
+            new = draw.randint(1, how["values"]) if how["values"] else begun
             f = "cas" if draw.random() < how["cas"] else draw.choice(["read", "write"])
             value = {"read": None, "write": new, "cas": [draw.choice([store[key], *written[-3:]]), new]}[f]
             calls[client] = {"f": f, "key": key, "value": value, "op": begun}

@@ -41,7 +41,8 @@ def busy(key, first, count):
 @pytest.mark.parametrize("kind", [ByColumn, InTime])
 def test_random_histories_get_the_whole_verdict(kind, monkeypatch, search):
     use_only(monkeypatch, kind)
-    total, verdicts = Counter(), Counter()
+    total = Counter()
+    verdicts = Counter()
     for seed in search.trials(60):
         trace = history(seed, 70, initial=None, **({"keys": 6} if kind is ByColumn else {}))
         horizon = random.Random(seed).choice([0, 10, 40])
@@ -150,7 +151,8 @@ class TestWindows:
     @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("earlier", ["", operations("c3 write x 99", "c3 write x 98")])
     def test_but_only_once(self, earlier):
-        start, read = earlier + "c1 invoke write x 99; c1 info write x 99;", operations("c2 read x 99")
+        start = earlier + "c1 invoke write x 99; c1 info write x 99;"
+        read = operations("c2 read x 99")
         trace = calls(start + read + busy("x", 1, 20) + read)
         assert whole(trace).verdict is Verdict.VIOLATED and Verdict.HOLDS not in self.verdicts(trace)
 
@@ -173,7 +175,8 @@ class TestWindows:
     @pytest.mark.parametrize("how", [{"values": None, "cas": 0}, {"values": 4, "cas": 0.3}])
     def test_little_is_kept_of_a_long_history(self, how, monkeypatch):
         trace = history(1, 3000, keys=2, clients=3, wrong=0, initial=None, unknown=0, silent=0, skew=0, **how)
-        kept, feed = [], Windows.feed
+        kept = []
+        feed = Windows.feed
         monkeypatch.setattr(Windows, "feed", lambda self, *more: (feed(self, *more), kept.append(len(self.kept)))[0])
         result = in_parts(trace, 500, 20, check=(LINEARIZABLE,))[LINEARIZABLE]
         assert result and result.examined["operations"] == 3000 and len(kept) > 10 and max(kept) < 150

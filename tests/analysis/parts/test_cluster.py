@@ -79,7 +79,9 @@ def test_a_local_cluster_gives_the_local_result(history, local, capsys):
 
 
 def test_a_worker_that_is_killed_in_each_round_costs_only_time(cluster, s3, local, monkeypatch, capsys):
-    starmap, killed, folder = engine.Cluster.starmap, [], Path.cwd()
+    starmap = engine.Cluster.starmap
+    killed = []
+    folder = Path.cwd()
 
     def with_a_death(self, function, tasks):
         marker = folder / f"round-{len(killed)}"
@@ -196,11 +198,14 @@ def test_a_missing_object_is_an_error(s3, capsys):
 @pytest.mark.parametrize("in_parts", [False, True])
 @pytest.mark.parametrize("failing", [1, 9, 20, 27])
 def test_a_failed_download_is_an_error(failing, in_parts, s3, monkeypatch, capsys):
-    init, downloads = storage._Download.__init__, []
+    init = storage._Download.__init__
+    downloads = []
 
     class Breaking:
         def __init__(self, file):
-            self.size, self.close, self.file = file.size, file.close, file
+            self.size = file.size
+            self.close = file.close
+            self.file = file
 
         def read_at(self, size, position):
             downloads.append(size)

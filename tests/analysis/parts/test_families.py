@@ -55,7 +55,8 @@ def test_every_mutant_and_sample():
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["paxos", "pbft", "two-phase-commit", "lock"])
 def test_recordings_that_lack_events(name):
-    draw, pairs = Random(name), []
+    draw = Random(name)
+    pairs = []
     for mutant in protocols()[name].mutants[:3]:
         trace = simulated(name, mutant.name)
         for damaged in (without(trace, next(selections(trace, draw, 1)), False), shorter(trace, draw, True)):
@@ -95,7 +96,8 @@ PAXOS = ['p paxos.init paxos.acceptors=["a"]', "a paxos.init"]
 
 
 def ballot(instance, number=1):
-    about, id = f"paxos.instance={instance} paxos.ballot={number}", 10 * instance
+    about = f"paxos.instance={instance} paxos.ballot={number}"
+    id = 10 * instance
     return [
         *both_ends("p", "a", "paxos.prepare", id, about), *both_ends("a", "p", "paxos.promise", id + 1, about),
         *both_ends("p", "a", "paxos.accept", id + 2, f"{about} paxos.value=v"),

@@ -83,7 +83,8 @@ def test_a_compressed_log(recordings, monkeypatch, capsys):
 @pytest.mark.parametrize("format", ["edn", "pairs"])
 def test_a_rotated_log_is_never_put_together(format, recordings, monkeypatch, capsys):
     path = recordings(f"register-1000-broken.{format}")
-    lines, options = path.read_bytes().splitlines(keepends=True), ["--from", f"{path}.toml"] * (format == "pairs")
+    lines = path.read_bytes().splitlines(keepends=True)
+    options = ["--from", f"{path}.toml"] * (format == "pairs")
     for name, some in {
         "app.log.2": lines[:20_001],
         "app.log.1": lines[20_001:58_000],
@@ -137,7 +138,8 @@ def test_a_row_that_is_skipped_late_withholds_the_pass(recordings, monkeypatch, 
 def test_a_check_without_a_cut_says_how_much_memory_it_needs(large):
     options = ["--max-memory", "400MB", "--expect", "causal", "--format", "json"]
     done = subprocess.run([*TRACEKIT, large, *options], capture_output=True)
-    code, run = done.returncode, json.loads(done.stdout)
+    code = done.returncode
+    run = json.loads(done.stdout)
     check = next(check for check in run["checks"] if check["check"] == "consistency.causal")
     assert code == 3 and check["reason_codes"] == ["memory"] and "but the limit is 400 MB" in check["reasons"][0]
     assert parse_size(check["tried"][0].split()[1].rstrip(",")) > parse_size("550MB")

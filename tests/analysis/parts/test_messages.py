@@ -31,7 +31,9 @@ def chatter(first, count=20):
 def stamped(lines, still=lambda number, line: False):
     """Adds right Lamport and vector timestamps. still: whether an event keeps its process's clock."""
     names = list(dict.fromkeys(line.split()[0] for line in lines))
-    now, sent, out = {name: [0] * (len(names) + 1) for name in names}, {}, []
+    now = {name: [0] * (len(names) + 1) for name in names}
+    sent = {}
+    out = []
     for number, line in enumerate(lines):
         name, kind = line.split()[:2]
         id = line.partition("message=")[2].partition(" ")[0]
@@ -106,7 +108,8 @@ def test_a_receive_that_is_listed_long_before_its_send_is_not_a_loss():
 
 
 def test_a_message_is_overtaken_by_one_that_arrived_long_ago():
-    (first, late), second = message(1), message(2)
+    first, late = message(1)
+    second = message(2)
     assert verdicts(written([FIFO, first, *second, *chatter(10), late]), "channel.fifo", 6) == "violated, violated"
     resent = written([FIFO, first, *second, late, *chatter(10), first])
     assert verdicts(resent, "channel.fifo", 6) == "holds, unknown"

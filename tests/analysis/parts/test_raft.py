@@ -24,7 +24,9 @@ from tracekit.results import Verdict
 RAFT = ("raft.*",)
 ROOT = Path(__file__).parents[3]
 SAMPLES = sorted((ROOT / "sample_traces").glob("raft-*.parquet"))
-HOLDS, VIOLATED, UNKNOWN = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNKNOWN
+HOLDS = Verdict.HOLDS
+VIOLATED = Verdict.VIOLATED
+UNKNOWN = Verdict.UNKNOWN
 
 
 @cache
@@ -63,7 +65,8 @@ def short_memory(monkeypatch):
 @pytest.fixture
 def kept(monkeypatch):
     """How many rows each window has handed on."""
-    sizes, feed = [], Windows.feed
+    sizes = []
+    feed = Windows.feed
 
     def noting(self, *arguments):
         violations = feed(self, *arguments)
@@ -79,7 +82,8 @@ class Cluster(Events):
 
     def __init__(self):
         super().__init__("n1", "n2", "n3")
-        self.term, self.log = 0, []
+        self.term = 0
+        self.log = []
         self.lead("n2", "n3")
 
     def lead(self, *voters):
@@ -158,7 +162,8 @@ class TestWhatWasForgotten:
 
     @pytest.mark.slow
     def test_two_votes_precede_the_log_of_their_voter(self):
-        run, vote = Cluster(), {"message_term": 2, "message_reject": False}
+        run = Cluster()
+        vote = {"message_term": 2, "message_reject": False}
         for number, candidate in enumerate(("n1", "n2")):
             run(candidate, "request_vote_response", "receive", peer="n4", message=1000 + number, **vote)
         run.many_terms("n2").many_terms("n2")
@@ -276,7 +281,8 @@ class TestWhatWasForgotten:
         total = outcomes([])
         for random in map(Random, range(seed, 20, 2)):
             steps = [tuple(map(random.randrange, (20, 4, 12, 40))) for _ in range(200)]
-            trace, indexed = play(steps, random.randint(2, 4), True, False), random.random() < 0.5
+            trace = play(steps, random.randint(2, 4), True, False)
+            indexed = random.random() < 0.5
             sorts = next(deletions.selections(trace, random, 1))
             for lacking in (deletions.without(trace, sorts, indexed), deletions.shorter(trace, random, indexed)):
                 total += outcomes(raft_pairs(lacking, random_rows(lacking, seed), 0).values())

@@ -76,7 +76,8 @@ class Play:
 
     def begin(self, txn: str) -> None:
         p, *others = self.random.sample(NAMES, self.random.randint(1, 3))
-        self.members[txn], self.votes[txn, "yes"] = (p, *others), {p}
+        self.members[txn] = (p, *others)
+        self.votes[txn, "yes"] = {p}
         listed = {} if self.wrong() and self.wrong() else {"participants": list(self.members[txn])}
         vote = {} if self.wrong() else {"vote": "yes"}
         self.row(p, "internal", "begin", txn, **listed, **vote)
@@ -170,7 +171,8 @@ def demonstration(names: Sequence[str]) -> list[Row]:
                 send(p, q, "greeting")
     rows += [{"process": p, "kind": k, "name": f"commit.{k}"} for p in names for k in ("crash", "restart")]
     for p in names:
-        txn, others = f"shown by {p}", [q for q in names if q != p]
+        txn = f"shown by {p}"
+        others = [q for q in names if q != p]
         at(p, "begin", txn, participants=list(names), vote="yes")
         for q in others:
             send(p, q, "vote_request", txn, vote="yes")

@@ -37,7 +37,8 @@ def message(p: str, q: str, number: int, name: str, **fields: Any) -> list[Row]:
 BEGIN = at("a", "begin", participants=["a", "b"], vote="yes", held=["k1"])
 ASKED = [BEGIN, *message("a", "b", 1, "vote_request", vote="yes", held=["k2"])]
 VOTED = [*ASKED, *message("b", "a", 2, "vote")]
-COMMIT, ABORT = at("a", "decide", decision="commit"), at("a", "decide", decision="abort")
+COMMIT = at("a", "decide", decision="commit")
+ABORT = at("a", "decide", decision="abort")
 TOLD = message("a", "b", 3, "decision", decision="commit")
 RIGHT = [*VOTED, COMMIT, *TOLD]
 CRASH, RESTART = ({"process": "b", "kind": kind, "name": f"commit.{kind}"} for kind in ("crash", "restart"))
@@ -372,7 +373,8 @@ def nonsense(draw: random.Random, numbers: bool) -> Row:
 def test_any_events(seed: int) -> None:
     draw = random.Random(seed)
     for _ in range(30):
-        builder, numbers = TraceBuilder(), draw.random() < 0.5
+        builder = TraceBuilder()
+        numbers = draw.random() < 0.5
         left_out = draw.choice(("", "message", "index", "commit.vote", "commit.participants"))
         for _ in range(draw.randrange(1, 40)):
             builder.add({k: v for k, v in nonsense(draw, numbers).items() if k != left_out})

@@ -41,7 +41,8 @@ def results(judged: Trace) -> dict[str, CheckResult]:
 def compare(rows: list[Row]) -> dict[str, CheckResult]:
     """The rows, in a recording in which every process shows that it records everything."""
     rows = [*rows, *demonstration(NAMES)]
-    found, run = results(trace(rows)), oracle.Run(rows)
+    found = results(trace(rows))
+    run = oracle.Run(rows)
     listed = all(run.participants(t) for t in run.txns)
     told = {field for row in rows for field in row}
     for name, rule in oracle.RULES.items():

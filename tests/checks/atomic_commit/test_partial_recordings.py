@@ -38,10 +38,12 @@ def test_sorts_of_events_left_out(protocol: str, seed: int, nodes: int, drawn: i
 def test_a_field_left_out_by_one_process_and_sorts_of_events_by_others(
     protocol: str, seed: int, drawn: int, indexed: bool
 ) -> None:
-    draw, trace = Random(drawn), correct_run(protocol, seed, 3)
+    draw = Random(drawn)
+    trace = correct_run(protocol, seed, 3)
     fields = sorted(name for name in trace.columns if name.startswith("commit."))
     for left_out in selections(trace, draw, 3):
-        field, process = draw.choice(fields), draw.choice(["n1", "n2", "n3"])
+        field = draw.choice(fields)
+        process = draw.choice(["n1", "n2", "n3"])
         part = blank(without(trace, left_out, indexed), process, field)
         excepted = NOWHERE if part.names != trace.names else set()
         assert not violated(part, "atomic-commit").keys() - excepted, (field, process, left_out)
@@ -50,7 +52,8 @@ def test_a_field_left_out_by_one_process_and_sorts_of_events_by_others(
 @examples(30)
 @given(PROTOCOLS, st.integers(0, 30), st.integers(0, 2**32), st.booleans())
 def test_single_events_left_out_break_what_the_pages_say(protocol: str, seed: int, drawn: int, indexed: bool) -> None:
-    draw, trace = Random(drawn), correct_run(protocol, seed, 3)
+    draw = Random(drawn)
+    trace = correct_run(protocol, seed, 3)
     mine = np.flatnonzero(trace.process == trace.process_code(draw.choice(["n1", "n2", "n3"])))
     for count in (1, 2, len(mine) // 10 + 1):
         rows = np.setdiff1d(np.arange(len(trace)), draw.sample(mine.tolist(), count))

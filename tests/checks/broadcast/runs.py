@@ -30,7 +30,8 @@ def run(seed: int, mistakes: bool) -> list[Row]:
     rows = [row(process, "broadcast", message) for process, message in zip(PROCESSES, log, strict=True)]
     reached = dict.fromkeys(PROCESSES, 0)
     for _ in range(draw.randrange(25)):
-        process, dice = draw.choice(PROCESSES), draw.random()
+        process = draw.choice(PROCESSES)
+        dice = draw.random()
         if mistakes and draw.random() < 0.2:
             rows.append(row(process, "deliver", name(draw.randrange(len(log) + 2))))
         elif dice < 0.2:

@@ -20,7 +20,8 @@ from tracekit.registry import checks
 from tracekit.results import Verdict
 from tracekit.trace.parquet import write_parquet
 
-BROADCAST, CHANNEL = "broadcast.causal-order", "channel.causal-order"
+BROADCAST = "broadcast.causal-order"
+CHANNEL = "channel.causal-order"
 SEEDS = st.integers(0, 2**32)
 MUTANTS = ["deliver-on-arrival", "fifo-only", "skips-ahead", "off-by-one", "stale-stamp"]
 REPLY_FIRST = [
@@ -34,7 +35,9 @@ REPLY_FIRST = [
 
 def random_steps(seed):
     """Four processes that send, and deliver what others have sent, mostly the oldest message first."""
-    draw, steps, sent = Random(seed), [], {}
+    draw = Random(seed)
+    steps = []
+    sent = {}
     for number in range(draw.randrange(4, 30)):
         process = draw.choice("abcd")
         waiting = [m for m, sender in sent.items() if sender != process and (process, "deliver", m) not in steps]
@@ -114,7 +117,8 @@ def test_the_protocol_delivers_in_causal_order_although_messages_arrive_out_of_i
 @examples(25)
 @given(st.integers(0, 5), SEEDS, st.booleans())
 def test_damaged_correct_runs_are_never_violated(run_seed, seed, indexed):
-    whole, draw = correct_run("causal-broadcast", run_seed, 3), Random(seed)
+    whole = correct_run("causal-broadcast", run_seed, 3)
+    draw = Random(seed)
     damaged = [without(whole, parts, indexed) for parts in selections(whole, draw, 3)]
     damaged += [shorter(whole, draw, indexed), blank(whole, "n1", "broadcast.message")]
     for trace in damaged:
@@ -124,7 +128,8 @@ def test_damaged_correct_runs_are_never_violated(run_seed, seed, indexed):
 @examples(25)
 @given(st.integers(0, 5), SEEDS, st.booleans())
 def test_lost_lines_of_causal_messages_are_never_a_violation(run_seed, seed, indexed):
-    whole, draw = as_messages(steps_of(correct_run("causal-broadcast", run_seed, 3))), Random(seed)
+    whole = as_messages(steps_of(correct_run("causal-broadcast", run_seed, 3)))
+    draw = Random(seed)
     rows = sorted(draw.sample(range(len(whole)), len(whole) * 3 // 4))
     assert not run(CHANNEL, only(whole, rows, indexed)).violations
 
@@ -158,7 +163,8 @@ def test_a_multicast_is_one_send_whichever_copy_is_logged_first():
 
 @pytest.mark.parametrize(("check", "write"), [(BROADCAST, as_broadcasts), (CHANNEL, as_messages)])
 def test_the_causal_checks_count_only_if_they_are_named_or_declared(check, write):
-    trace, glob = write(REPLY_FIRST), check.replace("causal-order", "*")
+    trace = write(REPLY_FIRST)
+    glob = check.replace("causal-order", "*")
 
     def is_required(trace, **settings):
         return check in {result.check for result in tracekit.analyze(trace, **settings).required}

@@ -29,7 +29,8 @@ def test_a_message_delivered_before_it_was_broadcast() -> None:
 def test_messages_show_what_came_before() -> None:
     """The delivery is before the broadcast only where a message says so."""
     sent, got = ({"process": p, "kind": kind, "message": 1} for p, kind in (("b", "send"), ("a", "receive")))
-    delivered, broadcast = row("b", "deliver", "x"), row("a", "broadcast", "x")
+    delivered = row("b", "deliver", "x")
+    broadcast = row("a", "broadcast", "x")
     assert check(trace([delivered, sent, got, broadcast]), "integrity").violations_total == 1
     assert check(trace([sent, delivered, got, broadcast]), "integrity").verdict is Verdict.HOLDS
 

@@ -34,7 +34,8 @@ def test_sorts_of_events_left_out(seed: int, indexed: bool) -> None:
 @examples(60)
 @given(SEEDS, st.booleans())
 def test_beginnings_ends_and_fields_left_out(seed: int, indexed: bool) -> None:
-    draw, whole = Random(seed), trace(run(seed, mistakes=False), Run(n=3))
+    draw = Random(seed)
+    whole = trace(run(seed, mistakes=False), Run(n=3))
     assert not broken(shorter(whole, draw, indexed))
     assert not broken(blank(whole, draw.choice(PROCESSES), "broadcast.message"))
 

@@ -26,9 +26,13 @@ CLOCKS = {"lamport": "clock.lamport", "vclock": "clock.vector"}
 def carrying(rows):
     """Adds right timestamps to an execution. Receives get those of their messages."""
     names = sorted({row["process"] for row in rows})
-    lamport, vector, sent, out = dict.fromkeys(names, 0), {name: dict.fromkeys(names, 0) for name in names}, {}, []
+    lamport = dict.fromkeys(names, 0)
+    vector = {name: dict.fromkeys(names, 0) for name in names}
+    sent = {}
+    out = []
     for row in rows:
-        name, event = row["process"], dict(row)
+        name = row["process"]
+        event = dict(row)
         if row["kind"] == "receive":
             send = sent[row["message"]]
             event |= {"carried.lamport": send["lamport"], "carried.vclock": send["vclock"], "peer": send["process"]}
@@ -85,7 +89,8 @@ def without_merge(rows):
 @given(executions(), st.sampled_from(list(CLOCKS)))
 def test_carried_timestamps_find_the_sends_that_ids_find(rows, clock):
     rows = carrying(rows)
-    by_id, by_stamp = Execution(build(rows)), Execution(build(keeping(rows, clock)))
+    by_id = Execution(build(rows))
+    by_stamp = Execution(build(keeping(rows, clock)))
     assert np.array_equal(by_stamp.messages.send_of, by_id.messages.send_of)
     assert not rows or not checks()[CLOCKS[clock]].run(by_stamp, Options()).violations
 
@@ -137,7 +142,8 @@ def test_carried_vectors_follow_the_processes_when_files_are_joined(tmp_path):
 @pytest.mark.parametrize("suffix", ["parquet", "csv", "jsonl"])
 @pytest.mark.parametrize("clock", CLOCKS)
 def test_carried_timestamps_are_stored(clock, suffix, tmp_path):
-    source, target = write(tmp_path / "log.jsonl", keeping(exchange(), clock)), tmp_path / f"run.{suffix}"
+    source = write(tmp_path / "log.jsonl", keeping(exchange(), clock))
+    target = tmp_path / f"run.{suffix}"
     assert CliRunner().invoke(tracekit_command, ["convert", str(source), "-o", str(target)]).exit_code == 0
     send_of = Execution(read_trace(target)).messages.send_of
     assert np.array_equal(send_of, Execution(build(exchange())).messages.send_of)

@@ -33,7 +33,8 @@ def run(rows: list[Row], check: str, said: Run | None = None) -> CheckResult:
 def with_true_clocks(rows: list[Row]) -> list[Row]:
     rows = with_seq(rows)
     before = order.happens_before(rows, order.message_edges(rows))
-    stamps, vectors = order.lamport(rows, before), clocks.vectors(rows, before, PROCESSES)
+    stamps = order.lamport(rows, before)
+    vectors = clocks.vectors(rows, before, PROCESSES)
     return [{**row, "lamport": c, "vclock": v} for row, c, v in zip(rows, stamps, vectors, strict=True)]
 
 

@@ -231,7 +231,8 @@ def test_one_wrong_component_is_one_error_at_its_event(
     rows: list[Row], recorder: Recorder, data: st.DataObject
 ) -> None:
     wrong = recorded(rows, recorder, PROCESSES)
-    row, component = data.draw(st.integers(0, len(rows) - 1)), data.draw(st.integers(0, len(PROCESSES) - 1))
+    row = data.draw(st.integers(0, len(rows) - 1))
+    component = data.draw(st.integers(0, len(PROCESSES) - 1))
     value = data.draw(st.integers(0, 30))
     vector = list(wrong[row]["vclock"])
     assume(vector[component] != value)

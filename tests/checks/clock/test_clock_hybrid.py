@@ -60,7 +60,9 @@ def runs(draw: st.DrawFn) -> tuple[list[Row], list[int]]:
     rows = with_seq([*EVIDENCE, *draw(executions(12, 3)), *[later(row) for row in EVIDENCE]])
     offset = {p: draw(st.integers(0, 2 * 10**8)) * 10 + 3 for p in PROCESSES}
     dice = draw(st.randoms(use_true_random=False))
-    readings, clock, middle = [], 0, range(len(EVIDENCE), len(rows) - len(EVIDENCE))
+    readings = []
+    clock = 0
+    middle = range(len(EVIDENCE), len(rows) - len(EVIDENCE))
     for number, row in enumerate(rows):
         clock += dice.choice([0, 0, 7, 13 * MILLISECOND, 7 * 10**8]) if number in middle else (number % 3) * 41 * 10**7
         readings.append(10**15 + clock + offset[row["process"]])

@@ -24,12 +24,14 @@ Row = dict[str, Any]
 @examples(15)
 @given(st.sampled_from(["abd", "lock", "two-phase-commit"]), st.integers(0, 15), st.integers(0, 2**32), st.booleans())
 def test_parts_of_a_run_left_out(protocol: str, seed: int, drawn: int, indexed: bool) -> None:
-    trace, draw = correct_run(protocol, seed, 3), Random(drawn)
+    trace = correct_run(protocol, seed, 3)
+    draw = Random(drawn)
     trace = replace(trace, run=replace(trace.run, coverage={}))  # what is left is not whole
     for left_out in selections(trace, draw, 4):
         assert not violated(without(trace, left_out, indexed), "clock"), left_out
     assert not violated(shorter(trace, draw, indexed), "clock")
-    process, field = draw.choice(trace.processes), draw.choice(("lamport", "vclock", "message", "time_ns"))
+    process = draw.choice(trace.processes)
+    field = draw.choice(("lamport", "vclock", "message", "time_ns"))
     assert not violated(blank(trace, process, field), "clock"), (process, field)
 
 
@@ -40,7 +42,8 @@ def test_any_events_of_a_plain_log_left_out(
 ) -> None:
     """shown: whether there are enough events to tell what the recorder does."""
     stamped = recorded(with_seq([*rows, *EVIDENCE * shown]), recorder, PROCESSES)
-    share, skew = draw.choice((0.3, 0.6, 0.9)), Run(bounds={"skew_ns": 0})
+    share = draw.choice((0.3, 0.6, 0.9))
+    skew = Run(bounds={"skew_ns": 0})
     kept = [{**row, "time_ns": time} for time, row in enumerate(stamped) if draw.random() < share]
     for check, *fields in (
         ("clock.lamport", "lamport", "message"), ("clock.vector", "vclock", "message"), ("clock.vector", "vclock"),

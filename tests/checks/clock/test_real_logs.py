@@ -16,7 +16,9 @@ BOTH = ["clock.lamport", "clock.vector"]
 
 def stamped(*lines, names="abc"):
     """Adds right timestamps. A line that ends in ``!`` keeps its clock, and one that ends in ``^`` resets it first."""
-    now, sent, out = {name: [0] * (len(names) + 1) for name in names}, {}, []
+    now = {name: [0] * (len(names) + 1) for name in names}
+    sent = {}
+    out = []
     for line in lines:
         name, kind = line.split()[:2]
         message = line.partition("message=")[2].partition(" ")[0]

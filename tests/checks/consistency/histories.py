@@ -80,7 +80,8 @@ def call(model: str, rng: random.Random, values: Sequence[int], f: str) -> tuple
 
 def object_history(model: str, rng: random.Random, most: int = 7, clients: int = 0) -> list[Op]:
     """Three to `most` calls on one object of any kind, more or less crowded; some failed or crashed."""
-    span, longest = rng.choice((4, 8, 14)), rng.choice((2, 5, 9))
+    span = rng.choice((4, 8, 14))
+    longest = rng.choice((2, 5, 9))
     values = rng.choice(((1, 2), (1, 2, 3), (10, 20, 30, 40, 50)))
     ops = []
     for _ in range(rng.randint(3, most)):

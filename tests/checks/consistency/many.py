@@ -46,7 +46,9 @@ FAMILIES = (
 
 def draw(family: Family, rng: random.Random) -> list[Op]:
     """Three to eight operations, more or less crowded, some of them failed, crashed or without invocation."""
-    count, span, longest = rng.randint(3, 8), rng.choice((4, 8, 14)), rng.choice((2, 5, 9))
+    count = rng.randint(3, 8)
+    span = rng.choice((4, 8, 14))
+    longest = rng.choice((2, 5, 9))
     values = family.values or tuple(range(100, 100 + count))
     ops = []
     for number in range(count):

@@ -55,13 +55,15 @@ ORACLES: dict[str, tuple[int, Oracle]] = {
 
 def draw(rng: random.Random, most: int, unique: bool = True) -> Calls:
     """Up to `most` calls of two or three sessions at one or two keys; some failed, some never answered."""
-    keys, sessions = rng.choice(("x", "xy", "xy")), rng.choice((2, 2, 3))
+    keys = rng.choice(("x", "xy", "xy"))
+    sessions = rng.choice((2, 2, 3))
     crashing = rng.random() < 0.4
     out: Calls = [[] for _ in range(sessions)]
     values: dict[str, list[int | None]] = {key: [None] for key in keys}
     shape = []
     for place in range(rng.randint(2, most)):
-        f, key = rng.choice("rw"), rng.choice(keys)
+        f = rng.choice("rw")
+        key = rng.choice(keys)
         value = place + 1 if unique else rng.randint(1, 2)
         outcome = rng.choice(("ok", "ok", "ok", "info", "lost", "fail")) if crashing else "ok"
         shape.append((rng.randrange(sessions), f, key, value, outcome))
@@ -144,7 +146,8 @@ def strong_problem(names: tuple[str, ...], rng: random.Random, tally: Tally) -> 
     [name] = names
     rows: list[dict[str, Any]] = []
     for _ in range(rng.randint(2, 14)):
-        process, number = rng.choice("abc"), rng.randrange(3)
+        process = rng.choice("abc")
+        number = rng.randrange(3)
         kind = rng.choice(("deliver", "deliver", "state", "state", "reset"))
         row: dict[str, Any] = {"process": process, "kind": "internal", "name": f"replica.{kind}"}
         if kind != "reset":
@@ -200,7 +203,8 @@ def staleness_problem(names: tuple[str, ...], rng: random.Random, tally: Tally) 
     tally[name, str(found.verdict)] += 1
     if by_definition(found) is not wanted or found.facts["most_versions_behind"] != worst:
         return f"{name}: {found.verdict} {found.facts}, wanted {wanted}, {worst} behind\n{ops} {outcomes}"
-    exact, k = least_k(done), found.facts["k"]
+    exact = least_k(done)
+    k = found.facts["k"]
     if strange:
         return ""
     if exact is None or not (k["at_least"] <= exact <= (k["at_most"] or exact)):
@@ -254,7 +258,9 @@ def main() -> None:
     for number, (names, compare) in enumerate(COMPARED):
         if not any(arguments.only in name for name in names):
             continue
-        rng, tally, began = random.Random(f"{arguments.seed} {number}"), Counter[tuple[str, str]](), time.monotonic()
+        rng = random.Random(f"{arguments.seed} {number}")
+        tally = Counter[tuple[str, str]]()
+        began = time.monotonic()
         while sum(tally[names[0], str(verdict)] for verdict in Verdict) < arguments.histories:
             problem = compare(names, rng, tally)
             if problem:

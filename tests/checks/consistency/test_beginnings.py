@@ -30,7 +30,8 @@ def registers(rng: random.Random) -> list[Op]:
     """A few calls on a register; values may be read that nobody wrote, or only later."""
     ops = []
     for number in range(rng.randint(2, 5)):
-        f, start = rng.choice(("read", "read", "write", "cas")), rng.randint(0, 9)
+        f = rng.choice(("read", "read", "write", "cas"))
+        start = rng.randint(0, 9)
         value = rng.choice((None, 1, 2, 3))
         argument = (
             None if f == "read" else [rng.choice((1, 2, 3)), value] if f == "cas" else rng.choice((value, number + 5))
@@ -40,7 +41,8 @@ def registers(rng: random.Random) -> list[Op]:
 
 
 def test_a_register_begins_as_declared_or_with_whatever_fits(search: Search) -> None:
-    rng, seen = random.Random(12), {True: 0, False: 0}
+    rng = random.Random(12)
+    seen = {True: 0, False: 0}
     for _ in search.trials(120):
         ops = registers(rng)
         if not relevant(ops):
@@ -75,16 +77,16 @@ BEGINNINGS: dict[str, tuple[str, Any, list[Any]]] = {
 
 @pytest.mark.parametrize("model", BEGINNINGS)
 def test_an_object_begins_as_declared_or_with_whatever_fits(model: str, search: Search) -> None:
-    rng, (text, state, every), (_, after) = random.Random(13), BEGINNINGS[model], OBJECTS[model]
+    rng = random.Random(13)
+    text, state, every = BEGINNINGS[model]
+    _, after = OBJECTS[model]
     seen = {True: 0, False: 0}
     for _ in search.trials(60):
         ops = object_history(model, rng, most=5)
         if not relevant(ops):
             continue
-        found, holds = (
-            judge(trace_of(ops, clock="index"), f"{model}:initial={text}"),
-            linearizable_object(ops, state, after),
-        )
+        found = judge(trace_of(ops, clock="index"), f"{model}:initial={text}")
+        holds = linearizable_object(ops, state, after)
         assert (by_definition(found) is Verdict.HOLDS) == holds, (ops, found)
         seen[holds] += 1
         anyhow = by_definition(judge(trace_of(ops, clock="index"), f"{model}:initial=any")) is Verdict.HOLDS
@@ -148,7 +150,8 @@ def test_what_an_object_cannot_begin_with_is_refused(model: str) -> None:
 
 def test_what_sessions_read_first_is_no_alarm_and_nothing_else_is_excused(search: Search) -> None:
     """Against causal consistency by its axioms, for each value that each key may have begun with."""
-    rng, seen = random.Random(5), {Verdict.VIOLATED: 0, Verdict.HOLDS: 0, Verdict.UNKNOWN: 0}
+    rng = random.Random(5)
+    seen = {Verdict.VIOLATED: 0, Verdict.HOLDS: 0, Verdict.UNKNOWN: 0}
     for _ in search.trials(100):
         sessions: list[list[Step]] = [[], [], []]
         for number in range(rng.randint(2, 6)):

@@ -107,7 +107,8 @@ def through_a_server(rng: random.Random, stale: bool, pause: int) -> list[Row]:
     offset = {name: rng.randrange(10**6) for name in "sab"} | {"c": 2 * 10**6}
     rows: list[Row] = []
     for number, (client, f, value) in enumerate(run_with(7 if stale else 8)):
-        now, call = number * (100 + pause), {"f": f, "value": value}
+        now = number * (100 + pause)
+        call = {"f": f, "value": value}
         request, reply = ({"message": 2 * number + side} for side in range(2))
         for process, kind, fields in (
             (client, "invoke", call), (client, "send", request), ("s", "receive", request),

@@ -30,7 +30,9 @@ def test_the_members_of_a_list_are_those_that_parsing_finds() -> None:
 def test_a_final_read_must_have_what_was_acknowledged_or_read_before() -> None:
     rng = random.Random(2)
     for _ in range(40):
-        calls, certain, wrong = list[Call](), set[int](), 0
+        calls: list[Call] = []
+        certain: set[int] = set()
+        wrong = 0
         for number in range(6):
             outcome = rng.choice(("ok", "info"))
             calls.append((f"w{number}", "add", number, None, outcome))
@@ -63,7 +65,8 @@ def broadcasts(size: int) -> list[Call]:
 
 
 def test_earlier_reads_are_not_parsed_again_for_each_final_read(monkeypatch: pytest.MonkeyPatch) -> None:
-    parsed, members = list[int](), Values.members
+    parsed: list[int] = []
+    members = Values.members
 
     def counted(values: Values, code: int) -> list[str]:
         parsed.append(code)

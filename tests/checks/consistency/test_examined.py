@@ -65,7 +65,8 @@ def test_a_model_says_why_it_does_not_apply(calls: list[Any], asked: str, says: 
 
 @pytest.mark.slow
 def test_no_other_results_could_have_broken_a_vacuous_guarantee() -> None:
-    rng, seen = random.Random(2), 0
+    rng = random.Random(2)
+    seen = 0
     for _ in range(60):
         ops = [(rng.randrange(2), Op(rng.choice("rw"), rng.choice("xy"), n + 1)) for n in range(rng.randint(2, 5))]
         options = [

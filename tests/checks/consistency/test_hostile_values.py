@@ -111,7 +111,8 @@ def with_argument_answers(ops: list[Op]) -> Trace:
 @pytest.mark.parametrize("model", ["set", "log"])
 def test_null_is_an_empty_collection(model: str) -> None:
     f = "add" if model == "set" else "append"
-    early, late = Op("read", None, None, "ok", 0, 1), Op(f, 1, 1, "ok", 2, 3)
+    early = Op("read", None, None, "ok", 0, 1)
+    late = Op(f, 1, 1, "ok", 2, 3)
     assert judge(with_argument_answers([early, late]), model).verdict is Verdict.HOLDS
     again = Op("read", None, None, "ok", 4, 5)
     assert judge(with_argument_answers([early, late, again]), model).verdict is Verdict.VIOLATED

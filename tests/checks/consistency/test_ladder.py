@@ -154,10 +154,8 @@ def test_an_undecided_model_is_named_and_verbose_output_says_why() -> None:
     assert "UNDECIDED     consistency.eventual (not required); -v says why" in render(found)
     assert "eventual is undecided: the run is not marked quiescent" in " ".join(render(found, verbose=True).split())
     long = CheckResult(check="consistency.eventual", examined={"keys": 1}, reasons=("because " * 60 + "so",))
-    ((_, shown),), whole = (
-        measured(replace(found, checks=(long,))),
-        render(replace(found, checks=(long,)), verbose=True),
-    )
+    ((_, shown),) = measured(replace(found, checks=(long,)))
+    whole = render(replace(found, checks=(long,)), verbose=True)
     assert " ..." in shown and "because so" not in " ".join(shown.split())
     assert "because so" in " ".join(whole.split())
     two = (replace(long, reasons=("no.",)), replace(long, check="consistency.pram", reasons=("no.",)))

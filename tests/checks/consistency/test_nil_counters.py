@@ -7,8 +7,10 @@ import pytest
 from tests.checks.consistency.linearizability.test_workloads import Call, judged
 from tracekit.results import Verdict
 
-HOLDS, VIOLATED = Verdict.HOLDS, Verdict.VIOLATED
-NIL, ADD = ("a", "read", None, None), ("b", "add", 2, None)
+HOLDS = Verdict.HOLDS
+VIOLATED = Verdict.VIOLATED
+NIL = ("a", "read", None, None)
+ADD = ("b", "add", 2, None)
 TWO = ("a", "read", None, 2)
 
 

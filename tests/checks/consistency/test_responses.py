@@ -98,7 +98,8 @@ def test_responses_that_the_model_does_not_define_are_named() -> None:
 @pytest.mark.parametrize("change", [{"f": "read"}, {"key": "y"}])
 @pytest.mark.parametrize("op", [None, 1])
 def test_a_response_to_another_call_is_reported(change: dict[str, str], op: int | None) -> None:
-    builder, write = TraceBuilder(), {"process": "a", "f": "write", "key": "x", "value": 1, "op": op}
+    builder = TraceBuilder()
+    write = {"process": "a", "f": "write", "key": "x", "value": 1, "op": op}
     builder.add(write | {"kind": "invoke"})
     builder.add(write | {"kind": "ok"} | change)
     for kind in ("invoke", "ok"):

@@ -17,7 +17,9 @@ from tracekit.results import CheckResult, Verdict
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.trace import Trace
 
-HOLDS, VIOLATED, UNKNOWN = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNKNOWN
+HOLDS = Verdict.HOLDS
+VIOLATED = Verdict.VIOLATED
+UNKNOWN = Verdict.UNKNOWN
 LINEARIZABLE = "consistency.linearizable"
 ASK = ["r invoke f=read"]
 
@@ -70,7 +72,10 @@ def test_a_pass_says_that_the_client_is_taken_to_have_timed_out() -> None:
 
 def simulate(seed: int, style: str, stale: bool = False) -> Trace:
     """One register, whose client r times out, keeps two calls open, or is two threads. Writes do not echo."""
-    draw, lines, value, time = Random(seed), list[str](), 0, 0
+    draw = Random(seed)
+    lines: list[str] = []
+    value = 0
+    time = 0
     pending: list[str] = []
 
     def log(line: str, takes: int) -> None:

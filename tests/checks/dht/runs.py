@@ -22,7 +22,8 @@ class Table:
     """Rows of a run, in the order in which things happen."""
 
     def __init__(self, seed: int, mistakes: bool) -> None:
-        self.draw, self.mistakes = Random(seed), mistakes
+        self.draw = Random(seed)
+        self.mistakes = mistakes
         self.rows: list[Row] = []
         self.on = set(HOSTS)
         self.held: dict[int, set[str]] = {}
@@ -61,7 +62,8 @@ class Table:
         return list(dict.fromkeys(NODES[node] for node in ahead(self.nodes, key)))[:REPLICAS]
 
     def step(self) -> None:
-        dice, host = self.draw.random(), self.draw.choice(HOSTS)
+        dice = self.draw.random()
+        host = self.draw.choice(HOSTS)
         if dice < 0.3:
             self.lookup(host)
         elif dice < 0.55:
@@ -80,7 +82,8 @@ class Table:
     def lookup(self, host: str) -> None:
         """Nodes may come and go meanwhile."""
         self.calls += 1
-        call, position = self.calls, self.draw.randrange(16)
+        call = self.calls
+        position = self.draw.randrange(16)
         before = ahead(self.nodes, position)[0]
         self.add(host, "lookup", call=call, position=position)
         if self.draw.random() < 0.4:

@@ -109,7 +109,8 @@ def test_a_lookup_may_have_begun_before_its_log() -> None:
 
 
 def test_processes_may_number_their_own_calls() -> None:
-    (begins, ends), others = call("n3", 40), call("n1", 25)
+    begins, ends = call("n3", 40)
+    others = call("n1", 25)
     early = MEMBERS[0], MEMBERS[2], begins, MEMBERS[1]
     assert look(*early, *others, ends, *MEMBERS) is Verdict.HOLDS, "n3 asked before n2 joined"
     assert look(*early, ends, *call("n3", 40), *MEMBERS) is Verdict.VIOLATED, "the second time it asked later"

@@ -38,11 +38,13 @@ def test_sorts_of_events_left_out(seed: int, drawn: int, indexed: bool) -> None:
 @examples(12)
 @given(st.integers(0, 9), DRAWN)
 def test_beginnings_ends_and_fields_left_out(seed: int, drawn: int) -> None:
-    draw, whole = Random(drawn), correct_run("dht", seed, 5)
+    draw = Random(drawn)
+    whole = correct_run("dht", seed, 5)
     for part in cut(whole, draw, indexed=False):
         assert not violated(part, "dht")
     fields = sorted(name for name in whole.columns if name.startswith("dht."))
-    field, process = draw.choice(fields), draw.choice(whole.processes)
+    field = draw.choice(fields)
+    process = draw.choice(whole.processes)
     assert not violated(blank(whole, process, field), "dht"), (field, process)
 
 
@@ -51,7 +53,8 @@ def test_beginnings_ends_and_fields_left_out(seed: int, drawn: int) -> None:
 @example(15284, 7092, True)  # a host left, and came back after the end of its log
 @example(15625, 15625, True)  # a log begins within a lookup
 def test_parts_of_small_runs_left_out(seed: int, drawn: int, indexed: bool) -> None:
-    draw, whole = Random(drawn), trace(run(seed, mistakes=False))
+    draw = Random(drawn)
+    whole = trace(run(seed, mistakes=False))
     for left_out in selections(whole, draw, 3):
         assert not violated(without(whole, left_out, indexed), "dht"), left_out
     for part in cut(whole, draw, indexed):

@@ -15,7 +15,8 @@ from tracekit.analysis.whole import analyze
 
 def transfers(rows: list[oracle.Row]) -> int:
     """Wrong moves; keys of one call, one host and one arc count once, by the last of them."""
-    wrong, nodes = oracle.misplaced(rows), oracle.nodes_of(rows)
+    wrong = oracle.misplaced(rows)
+    nodes = oracle.nodes_of(rows)
     last = {
         (row["dht.call"], row["process"], bisect_left(nodes, row["dht.position"])): i
         for i, row in enumerate(rows) if row["name"] == "dht.store" and "dht.call" in row

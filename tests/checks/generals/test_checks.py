@@ -51,7 +51,8 @@ def test_definitions_where_generals_do_as_they_like(seed: int) -> None:
 @given(st.integers(0, 9), st.integers(0, 2**32), st.booleans())
 @example(2, 168, True)  # several battles, and none is named
 def test_what_is_left_out_breaks_no_rule(seed: int, drawn: int, indexed: bool) -> None:
-    draw, trace = Random(drawn), correct_run("byzantine-generals", seed, 4, operations=4)
+    draw = Random(drawn)
+    trace = correct_run("byzantine-generals", seed, 4, operations=4)
     for left_out in selections(trace, draw, 4):
         part = without(trace, left_out, indexed)
         assert not violated(part, "generals"), left_out

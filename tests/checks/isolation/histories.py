@@ -44,7 +44,9 @@ def drawn(random: Random, workload: str) -> list[Txn]:
     """Each transaction sees some of the earlier ones; now and then a read sees something else."""
     history: list[Txn] = []
     values = count(1) if workload in (*EXACT, "guards", "scans") else iter(lambda: random.randint(1, 2), 0)
-    keys, sloppy, free = "xyz"[: random.randint(1, 3)], random.choice([0, 0, 0.2, 0.4]), Counter[str]()
+    keys = "xyz"[: random.randint(1, 3)]
+    sloppy = random.choice([0, 0, 0.2, 0.4])
+    free = Counter[str]()
     for number in range(random.randint(2, 5)):
         client = f"c{random.randint(1, 4)}"
         start = max(free[client], random.randint(0, 3) + number)
@@ -63,10 +65,12 @@ def _steps(
     def some() -> list[Txn]:
         return [txn for txn in before if random.random() < (sloppy if txn.outcome == "fail" else 0.75)]
 
-    seen, own = some(), Txn("", 0, 0, "ok", [])
+    seen = some()
+    own = Txn("", 0, 0, "ok", [])
     for _ in range(random.randint(1, 4)):
         seen = some() if random.random() < sloppy else seen
-        state, f = oracle.after({}, [*seen, own]), random.choice(WORKLOADS[workload])
+        state = oracle.after({}, [*seen, own])
+        f = random.choice(WORKLOADS[workload])
         key: Any = random.choice(keys)
         value: Any = None if f == "delete" else state.get(key) if f == "r" else next(values)
         if f == "scan":
@@ -74,7 +78,8 @@ def _steps(
             value = oracle.scanned(state, key)
             value = value if random.random() < 0.5 else [name for name, _ in value]
         elif f == "cas" or (f == "insert" and state.get(key)):
-            f, value = "cas", [state.get(key), value]
+            f = "cas"
+            value = [state.get(key), value]
         elif f == "increment" and random.random() < 0.2:
             value = -value
         own.steps.append((f, key, value))
@@ -144,7 +149,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--histories", type=int, default=1000, help="of registers and lists; a tenth as many of others")
     parser.add_argument("--seed", type=int, default=0)
-    chosen, tally = parser.parse_args(), Counter[tuple[str, Verdict]]()
+    chosen = parser.parse_args()
+    tally = Counter[tuple[str, Verdict]]()
     for workload in WORKLOADS:
         for number in range(chosen.histories // (2 if workload in EXACT else 50)):
             found = compare(drawn(Random(f"{chosen.seed} {number}"), workload), workload)

@@ -72,7 +72,8 @@ def lists_of_steps(random: Random) -> list[str]:
 def test_steps_in_bulk_equal_those_parsed_one_by_one(work: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(steps, "kernels", lambda name, **_: kernels(name, work))
     texts = lists_of_steps(Random(work))
-    column, wanted = Column(np.arange(len(texts), dtype=np.int32), None, pa.array(texts)), np.ones(len(texts), np.bool_)
+    column = Column(np.arange(len(texts), dtype=np.int32), None, pa.array(texts))
+    wanted = np.ones(len(texts), np.bool_)
     in_bulk = steps.parse_steps(column, wanted)
     assert 100 < len(steps._parse_in_bulk(column.texts)[1]) < len(texts) - 100
     monkeypatch.setattr(steps, "BULK_FROM", 10**9)
@@ -96,7 +97,8 @@ def test_lines_are_parsed_as_their_pattern_says(
     template: str, pattern: str, work: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(sessions, "kernels", lambda name, **_: kernels(name, work))
-    random, brackets = Random(2), "(" in template
+    random = Random(2)
+    brackets = "(" in template
     for _ in range(400):
         numbers = random.choices([0, 7, 7, 12345, 2**63 - 1, 2**63, 10**20 - 1, -1 if brackets else 1], k=4)
         line = damaged(random, random.choice([template.format(*numbers)] * 4 + ["--", "="]), "rw(),-= \t\r\f\v05")
@@ -132,7 +134,8 @@ def test_tables_are_sorted_stably(counted_from: int, monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(tables, "MIN_COUNTED", counted_from)
     random = np.random.default_rng(1)
     for low, high in ((0, 1), (0, 5), (-1, 5), (0, 10**6)):
-        txn, key = np.sort(random.integers(0, 9, 40)), random.integers(low, high, 40)
+        txn = np.sort(random.integers(0, 9, 40))
+        key = random.integers(low, high, 40)
         some = MicroOps(np.arange(40), txn, txn, key, key)
         for names in (["txn"], ["key", "at"], ["key", "txn"], ["txn", "key"]):
             expected = np.lexsort([some.columns[name] for name in reversed(names)])

@@ -32,10 +32,13 @@ def test_paths_and_cycles(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     if seed % 2:
         monkeypatch.setattr(graph, "kernels", compiled)
         monkeypatch.setattr(digraph, "kernels", compiled)
-    random, n = np.random.default_rng(seed), 150  # more than one sweep has bits for
+    # more than one sweep has bits for
+    random = np.random.default_rng(seed)
+    n = 150
     pairs, asked = (np.array([random.choice(n, 2, replace=False) for _ in range(size)]) for size in (250, 600))
 
-    ours, theirs = Graph(Nodes(n), edges(Kind.WW, *pairs.T), Budget(60)), nx.DiGraph(pairs.tolist())
+    ours = Graph(Nodes(n), edges(Kind.WW, *pairs.T), Budget(60))
+    theirs = nx.DiGraph(pairs.tolist())
     through = np.flatnonzero(ours.scc_of_edge != NONE)
     assert through.tolist() == [k for k, (tail, head) in enumerate(pairs) if nx.has_path(theirs, head, tail)]
     lengths = [len(cycle) for cycle in ours.cycles(through, np.ones(len(pairs), np.bool_), 10**6)]
@@ -43,7 +46,8 @@ def test_paths_and_cycles(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     assert ours.sorted(np.arange(n)) is None
 
     pairs.sort()
-    ours, theirs = Graph(Nodes(n), edges(Kind.WW, *pairs.T), Budget(60)), nx.DiGraph(pairs.tolist())
+    ours = Graph(Nodes(n), edges(Kind.WW, *pairs.T), Budget(60))
+    theirs = nx.DiGraph(pairs.tolist())
     theirs.add_nodes_from(range(n))
     closing = ours.contradicts(edges(Kind.WW, *asked.T), ours.sorted(random.permutation(n)))
     assert closing.tolist() == [nx.has_path(theirs, head, tail) for tail, head in asked]

@@ -43,7 +43,9 @@ def test_the_cases_of_hermitage(text: str, holds: str, fails: str) -> None:
 @pytest.mark.parametrize("balances", [(100, 100, 100), (0, 0, 0), (5, 6, 7)])
 def test_balances_that_return_to_their_first_values_are_no_violation(balances: tuple[int, ...]) -> None:
     for seed in range(5):
-        random, state, txns = Random(seed), list(balances), []
+        random = Random(seed)
+        state = list(balances)
+        txns = []
         for _ in range(12):
             x, y = random.sample(range(3), 2)
             txns.append(f"a: r {x} {state[x]}, r {y} {state[y]}, w {x} {state[x] - 1}, w {y} {state[y] + 1}")

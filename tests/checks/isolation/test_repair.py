@@ -108,7 +108,8 @@ def test_the_work_on_hot_keys_is_about_linear(tmp_path: Path, monkeypatch: pytes
 
 
 def test_the_solver_takes_over_if_the_repair_gives_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    solver, started = strong.Solver, []
+    solver = strong.Solver
+    started = []
     monkeypatch.setattr(repair, "STEPS_PER_EDGE", 0)
     monkeypatch.setattr(strong, "Solver", lambda *arguments: started.append(True) or solver(*arguments))
     count_steps(Workload(100, 3, 10, keys=10), tmp_path)

@@ -22,8 +22,10 @@ def test_sorts_of_events_left_out(seed: int, drawn: int, indexed: bool) -> None:
 @examples(10)
 @given(st.integers(0, 15), st.integers(0, 2**32))
 def test_a_field_left_out_by_one_process(seed: int, drawn: int) -> None:
-    draw, trace = Random(drawn), correct_run("lock", seed, 3)
+    draw = Random(drawn)
+    trace = correct_run("lock", seed, 3)
     fields = sorted(name for name in trace.columns if name.startswith("lock."))
     for _ in range(4):
-        field, process = draw.choice(fields), draw.choice(trace.processes)
+        field = draw.choice(fields)
+        process = draw.choice(trace.processes)
         assert not violated(blank(trace, process, field), "lock"), (field, process)

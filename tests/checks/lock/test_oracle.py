@@ -13,7 +13,8 @@ from tests.oracle.order import happens_before, message_edges
 from tests.strategies import examples, with_seq
 
 Row = dict[str, Any]
-SERVERS, CLIENTS = ("n1", "n2"), ("c1", "c2", "c3")
+SERVERS = ("n1", "n2")
+CLIENTS = ("c1", "c2", "c3")
 
 
 @st.composite
@@ -75,7 +76,8 @@ def test_tokens_grow(rows: list[Row]) -> None:
     if not once(events):
         return
     found = str(check(rows, "fencing").verdict)
-    falls, may_fall = oracle.tokens_fall(events, order), oracle.tokens_may_fall(events, order)
+    falls = oracle.tokens_fall(events, order)
+    may_fall = oracle.tokens_may_fall(events, order)
     assert not (found == "violated" and not falls)
     assert not (found == "holds" and may_fall)
     whole = [{**row, "index": i} for i, row in enumerate(rows)]

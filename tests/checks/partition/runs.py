@@ -32,9 +32,11 @@ def run(seed: int, mistakes: bool) -> list[Row]:
     reached = dict.fromkeys(owner, 0)
     rows = [row(consumer, "assign", name) for (_, name), consumer in owner.items()]
     for _ in range(draw.randrange(50)):
-        turn, dice = draw.choice(list(owner)), draw.random()
+        turn = draw.choice(list(owner))
+        dice = draw.random()
         group, name = turn
-        log, consumer = logs[name], owner[turn]
+        log = logs[name]
+        consumer = owner[turn]
         if mistakes and draw.random() < 0.2:
             offset = draw.randrange(10)
             rows.append(row(draw.choice(list(GROUPS)), "deliver", name, offset, offset + (draw.random() < 0.2)))

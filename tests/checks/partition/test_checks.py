@@ -35,7 +35,9 @@ def test_a_record_that_was_skipped_as_the_partition_changed_hands() -> None:
 
 def test_only_an_assignment_excuses_a_step_and_may_be_missing() -> None:
     """A consumer that begins anew may leave out what others got, and repeat what it had."""
-    anew, ahead, back = row("c1", "assign"), row("c1", "deliver", offset=3), row("c1", "deliver", offset=0)
+    anew = row("c1", "assign")
+    ahead = row("c1", "deliver", offset=3)
+    back = row("c1", "deliver", offset=0)
     for name, step in (("durability", ahead), ("order", back)):
         assert verdict([*BEGUN, step], name) is Verdict.VIOLATED
         assert verdict([*BEGUN, anew, step], name) is not Verdict.VIOLATED
@@ -71,7 +73,8 @@ def test_a_partition_without_a_name_may_be_any() -> None:
 
 def test_work_after_a_revocation() -> None:
     """It is wrong once another consumer of the same group is known to have the partition."""
-    gone, late = [*BEGUN, row("c1", "revoke")], row("c1", "deliver", offset=2)
+    gone = [*BEGUN, row("c1", "revoke")]
+    late = row("c1", "deliver", offset=2)
     assert verdict([*gone, row("c2", "assign"), late], "ownership") is Verdict.VIOLATED
     assert verdict([*gone, row("c2", "assign"), late], "ownership", indexed=False) is Verdict.UNKNOWN
     assert verdict([*gone, late, row("c2", "assign")], "ownership") is Verdict.UNKNOWN

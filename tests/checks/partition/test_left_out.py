@@ -26,7 +26,8 @@ def test_sorts_of_events_left_out(seed: int, indexed: bool) -> None:
 @examples(60)
 @given(SEEDS, st.booleans())
 def test_beginnings_ends_and_fields_left_out(seed: int, indexed: bool) -> None:
-    draw, whole = Random(seed), trace(run(seed, mistakes=False))
+    draw = Random(seed)
+    whole = trace(run(seed, mistakes=False))
     assert not violated(shorter(whole, draw, indexed), "partition")
     for field in ("name", "offset", "record", "group"):
         if f"partition.{field}" in whole.columns:

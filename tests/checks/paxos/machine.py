@@ -78,7 +78,8 @@ class Machine:
         for i in (1, 2) if self.together else (instance,):
             if not mistake or which != 1:
                 self.record(process, "internal", "submit", {"paxos.instance": i, "paxos.value": wishes[i]})
-        n, place = len(self.names), self.names.index(process)
+        n = len(self.names)
+        place = self.names.index(process)
         self.highest = (self.highest // n + 1) * n + place
         ballot = which if mistake and which > 3 else self.highest
         self.attempts[key] = {"ballot": ballot, "wishes": wishes, "promises": {}, "votes": {}, "proposed": {}}
@@ -98,7 +99,8 @@ class Machine:
         return {i: a for i, a in mine.items() if instance in (None, i)}
 
     def deliver(self, message: Row, mistake: bool) -> None:
-        process, fields = message["to"], message["fields"]
+        process = message["to"]
+        fields = message["fields"]
         getattr(self, f"on_{message['name']}")(process, message, fields, mistake)
 
     def receive(self, process: str, message: Row, **state: Any) -> None:
@@ -106,7 +108,8 @@ class Machine:
                     peer=message["from"], **state)  # fmt: skip
 
     def on_prepare(self, process: str, message: Row, fields: Row, mistake: bool) -> None:
-        key, ballot = (process, fields.get("paxos.instance")), fields["paxos.ballot"]
+        key = (process, fields.get("paxos.instance"))
+        ballot = fields["paxos.ballot"]
         if ballot > self.promised.get(key, 0) or mistake:
             self.promised[key] = ballot
             self.receive(process, message, **{"paxos.promised": ballot})
@@ -148,7 +151,8 @@ class Machine:
         return dict(zip(STATE, (ballot, ballot, value), strict=True))
 
     def on_accept(self, process: str, message: Row, fields: Row, mistake: bool) -> None:
-        instance, ballot = fields["paxos.instance"], fields["paxos.ballot"]
+        instance = fields["paxos.instance"]
+        ballot = fields["paxos.ballot"]
         if ballot >= self.promised.get((process, None if self.together else instance), 0) or mistake:
             self.accept(process, instance, ballot, fields["paxos.value"])
             self.receive(process, message, **self.state(process, instance))

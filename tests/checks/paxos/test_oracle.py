@@ -34,7 +34,8 @@ def broken_in(result: CheckResult) -> set[tuple[Any, ...]]:
     """What the violations are about."""
     found = set()
     for violation in result.violations:
-        facts, who = violation.facts, violation.events[-1].event.partition(":")[0]
+        facts = violation.facts
+        who = violation.events[-1].event.partition(":")[0]
         about = {
             "two-values-chosen": (),
             "value-never-put-forward": (facts.get("value"),),
@@ -56,9 +57,11 @@ def keys(breaches: set[Any]) -> set[tuple[str, ...]]:
 
 def compare(rows: list[Row], acceptors: list[str]) -> dict[str, CheckResult]:
     """Every check finds only what breaks its definition, and all that nothing missing could explain."""
-    found_in, run = results(trace_of(rows)), oracle.Run(rows, acceptors)
+    found_in = results(trace_of(rows))
+    run = oracle.Run(rows, acceptors)
     for name, definition in oracle.RULES.items():
-        result, broken = found_in[name], keys(definition(run))
+        result = found_in[name]
+        broken = keys(definition(run))
         found = keys(broken_in(result))
         assert found <= broken, (name, found - broken, result)
         assert not broken or result.verdict is not Verdict.HOLDS, (name, broken, result)
@@ -111,13 +114,15 @@ NAMES = ("submit", "start_ballot", "prepare", "promise", "accept", "accepted", "
 def nonsense(draw: st.DrawFn) -> list[Row]:
     """Complete rows that tell no story: any process does anything in any order."""
     rows: list[Row] = []
-    single, sent = draw(st.booleans()), []
+    single = draw(st.booleans())
+    sent = []
     init = {"kind": "internal", "name": "paxos.init", "paxos.acceptors": ["a", "b", "c"]}
     rows += [{"process": name, **init} for name in "abc"]
     if not single:  # everybody shows that it names instances
         rows += [{"process": name, "kind": "internal", "name": "paxos.answer", "paxos.instance": 1} for name in "abcd"]
     for _ in range(draw(st.integers(0, 25))):
-        name, kind = draw(st.sampled_from(NAMES)), draw(st.sampled_from(["internal", "send", "receive"]))
+        name = draw(st.sampled_from(NAMES))
+        kind = draw(st.sampled_from(["internal", "send", "receive"]))
         row: Row = {"name": f"paxos.{name}", "paxos.ballot": draw(st.integers(0, 4))}
         row["paxos.value"] = draw(st.sampled_from("xyz"))
         phase_1 = name in ("start_ballot", "prepare", "promise")  # of one ballot it is about one instance, or about all
@@ -212,7 +217,8 @@ def test_names_and_the_order_of_rows_do_not_matter(
         | ({"paxos.acceptors": [new[a] for a in row["paxos.acceptors"]]} if "paxos.acceptors" in row else {})
         for row in draw.sample(numbered, len(numbered))
     ]
-    first, second = results(trace_of(rows)), results(trace_of(changed))
+    first = results(trace_of(rows))
+    second = results(trace_of(changed))
     for name in PAXOS:
         assert first[name].violations_total == second[name].violations_total, name
         assert first[name].verdict is second[name].verdict
@@ -225,7 +231,8 @@ def test_numbers_mean_the_same_as_texts(steps: list[Step], processes: int, toget
     rows = play(steps, processes, together, mistakes=True)
     values = {row["paxos.value"]: i for i, row in enumerate(rows) if "paxos.value" in row}
     told = [{k: values[v] if k in ("paxos.value", "paxos.accepted_value") else v for k, v in r.items()} for r in rows]
-    first, second = results(trace_of(rows)), results(trace_of(told))
+    first = results(trace_of(rows))
+    second = results(trace_of(told))
     assert {n: r.violations_total for n, r in first.items()} == {n: r.violations_total for n, r in second.items()}
 
 

@@ -39,10 +39,12 @@ def test_sorts_of_events_left_out(protocol: str, seed: int, nodes: int, drawn: i
 def test_a_field_left_out_by_one_process_and_sorts_of_events_by_others(
     protocol: str, seed: int, drawn: int, indexed: bool
 ) -> None:
-    draw, trace = Random(drawn), correct_run(protocol, seed, 3)
+    draw = Random(drawn)
+    trace = correct_run(protocol, seed, 3)
     fields = sorted(name for name in trace.columns if name.startswith("paxos."))
     for left_out in selections(trace, draw, 3):
-        field, process = draw.choice(fields), draw.choice(["n1", "n2", "n3"])
+        field = draw.choice(fields)
+        process = draw.choice(["n1", "n2", "n3"])
         part = blank(without(trace, left_out, indexed), process, field)
         assert not violated(part, "paxos"), (field, process, left_out)
 
@@ -50,7 +52,8 @@ def test_a_field_left_out_by_one_process_and_sorts_of_events_by_others(
 @examples(30)
 @given(PROTOCOLS, st.integers(0, 30), st.integers(0, 2**32), st.booleans())
 def test_single_events_left_out_break_what_the_pages_say(protocol: str, seed: int, drawn: int, indexed: bool) -> None:
-    draw, trace = Random(drawn), correct_run(protocol, seed, 3)
+    draw = Random(drawn)
+    trace = correct_run(protocol, seed, 3)
     mine = np.flatnonzero(trace.process == trace.process_code(draw.choice(["n1", "n2", "n3"])))
     for count in (1, 2, len(mine) // 10 + 1):
         rows = np.setdiff1d(np.arange(len(trace)), draw.sample(mine.tolist(), count))
@@ -60,7 +63,8 @@ def test_single_events_left_out_break_what_the_pages_say(protocol: str, seed: in
 @examples(40)
 @given(PROTOCOLS, st.integers(0, 30), st.sampled_from([3, 5]), st.integers(0, 2**32), st.booleans())
 def test_a_beginning_or_an_end_left_out(protocol: str, seed: int, nodes: int, drawn: int, indexed: bool) -> None:
-    draw, trace = Random(drawn), correct_run(protocol, seed, nodes)
+    draw = Random(drawn)
+    trace = correct_run(protocol, seed, nodes)
     for _ in range(3):
         trace = shorter(trace, draw, indexed)
         assert not len(trace) or not violated(trace, "paxos")
@@ -89,7 +93,8 @@ def test_more_evidence_never_gives_a_weaker_answer(
     mutant: tuple[str, str], seed: int, nodes: int, drawn: int, indexed: bool
 ) -> None:
     """What is violated where parts are left out is violated where they are recorded."""
-    draw, trace = Random(drawn), faulty_run(*mutant, seed, nodes)
+    draw = Random(drawn)
+    trace = faulty_run(*mutant, seed, nodes)
     trace = only(trace, np.arange(len(trace)), indexed)
     known = violated(trace, "paxos").keys()
     for _ in range(3):

@@ -30,7 +30,8 @@ def about(view: int, sequence: int, digest: str) -> Row:
 
 def beginning() -> list[Row]:
     """A request in order, in which everybody shows what it records."""
-    said, rows = about(0, 9, "z"), [row(name, "init") for name in REPLICAS]
+    said = about(0, 9, "z")
+    rows = [row(name, "init") for name in REPLICAS]
     rows += [row(client, "request", "send", "n1", digest=client, client=client) for client in ("c1", "c2")]
     rows += [row(name, "request", "receive", "c1", digest="c1", client="c1") for name in REPLICAS]
     rows += [row("n1", "pre_prepare", "receive", "n2", **about(1, 9, "z"))]
@@ -51,9 +52,12 @@ def anything(seed: int) -> list[Row]:
     rows += [liar] * draw.randrange(2)
     for _ in range(draw.randrange(60)):
         name, other = draw.sample(REPLICAS, 2)
-        view, sequence = draw.choice((0, 0, 0, 1)), draw.choice((1, 1, 2))
-        digest, dice = draw.choice("aaab"), draw.random()
-        said, leader = about(view, sequence, digest), REPLICAS[view]
+        view = draw.choice((0, 0, 0, 1))
+        sequence = draw.choice((1, 1, 2))
+        digest = draw.choice("aaab")
+        dice = draw.random()
+        said = about(view, sequence, digest)
+        leader = REPLICAS[view]
         if dice < 0.15:
             rows.append(
                 row(name, "pre_prepare", "send", other, **said)

@@ -42,7 +42,8 @@ executed = "pbft.execute"
 def lines(replica: int, digest: str, commits: int = 4) -> list[str]:
     """What a replica logs of one request in view 0. commits: how many it has when it executes the request."""
     said = f"view=0 seq=1 digest={digest}"
-    backups, everybody = [1, 2, 3], [0, 1, 2, 3]
+    backups = [1, 2, 3]
+    everybody = [0, 1, 2, 3]
     log = ["start", f"multicast PRE-PREPARE {said}" if replica == 0 else f"recv PRE-PREPARE from=replica0 {said}"]
     log += [f"multicast PREPARE {said}"] * (replica != 0)
     log += [f"recv PREPARE from=replica{other} {said}" for other in backups if other != replica]

@@ -28,10 +28,12 @@ def test_sorts_of_events_left_out(seed: int, drawn: int, indexed: bool, byzantin
 @given(RUNS, DRAWN, st.booleans())
 @example(1, 7366, False)  # the logs of a client and of the primary both lack a request
 def test_fields_beginnings_and_ends_left_out(seed: int, drawn: int, indexed: bool) -> None:
-    draw, trace = Random(drawn), simulated(seed, byzantine="none")
+    draw = Random(drawn)
+    trace = simulated(seed, byzantine="none")
     fields = sorted(name for name in trace.columns if name.startswith("pbft."))
     for left_out in selections(trace, draw, 3):
-        field, process = draw.choice(fields), draw.choice(REPLICAS)
+        field = draw.choice(fields)
+        process = draw.choice(REPLICAS)
         part = blank(without(trace, left_out, indexed), process, field)
         assert not violated(part, "pbft"), (field, process, left_out)
     trace = replace(trace, run=replace(trace.run, coverage={}))  # what is cut off is not declared to be whole

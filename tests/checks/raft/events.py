@@ -26,7 +26,8 @@ class Events:
     def __call__(self, process: str, name: str, kind: str | None = None, **fields: Any) -> int:
         row: dict[str, Any] = {"process": process, "kind": kind or KINDS.get(name, "internal"), "name": f"raft.{name}"}
         if "log" in fields:
-            start, entries = fields.pop("start", 1), fields.pop("log")
+            start = fields.pop("start", 1)
+            entries = fields.pop("log")
             fields |= {
                 "log_from": start,
                 "entry_terms": [t for t, _ in entries],

@@ -125,7 +125,8 @@ class Machine:
                 self.apply(p, mistake)
         elif what == 15:
             if which < 4:
-                p.up, p.role = False, "follower"
+                p.up = False
+                p.role = "follower"
                 self.record(p, "raft.crash", "crash")
         elif what == 16:
             self.take_snapshot(p, which, mistake)
@@ -146,7 +147,8 @@ class Machine:
             self.send(p, q.name, "raft.install_snapshot", index=p.applied, entries=p.log[: p.applied])
 
     def on_install_snapshot(self, p: Process, m: dict[str, Any], mistake: bool) -> Any:
-        index, entries = m["index"], m["entries"]
+        index = m["index"]
+        entries = m["entries"]
         if m["term"] < p.term or (index <= p.commit and not mistake):
             return {}, None
         change = {}
@@ -155,7 +157,9 @@ class Machine:
             self.use_latest(p)
         elif mistake:
             change = self.change(p, index + 1, [])
-        p.role, p.commit, p.applied = "follower", index, index
+        p.role = "follower"
+        p.commit = index
+        p.applied = index
         term = entries[-1][0]
         snapshot = {"raft.snapshot_index": index, "raft.snapshot_term": term, "raft.snapshot_digest": f"s{index}"}
         return snapshot | change, None
@@ -184,7 +188,10 @@ class Machine:
         self.record(p, "raft.change_configuration", **change)
 
     def campaign(self, p: Process) -> None:
-        p.term, p.role, p.vote, p.votes = p.term + 1, "candidate", p.name, {p.name}
+        p.term = p.term + 1
+        p.role = "candidate"
+        p.vote = p.name
+        p.votes = {p.name}
         self.record(p, "raft.become_candidate")
         for q in self.processes:
             if q is not p:
@@ -192,14 +199,18 @@ class Machine:
 
     def replicate(self, p: Process, q: Process) -> None:
         previous = min(p.stored.get(q.name, len(p.log)), len(p.log))
-        entries, before = p.log[previous : previous + 2], p.log[previous - 1][0] if previous else 0
+        entries = p.log[previous : previous + 2]
+        before = p.log[previous - 1][0] if previous else 0
         if q is not p:
             self.send(
                 p, q.name, "raft.append_entries", index=previous, before=before, entries=list(entries), commit=p.commit
             )
 
     def restart(self, p: Process, which: int, mistake: bool) -> None:
-        p.up, p.commit, p.applied, change = True, 0, 0, {}
+        p.up = True
+        p.commit = 0
+        p.applied = 0
+        change = {}
         if mistake and which % 3 == 0:
             p.vote = ""
         elif mistake and which % 3 == 1:
@@ -235,7 +246,9 @@ class Machine:
         if not p.up:
             return
         if m["term"] > p.term:
-            p.term, p.role, p.vote = m["term"], "follower", ""
+            p.term = m["term"]
+            p.role = "follower"
+            p.vote = ""
         answer = getattr(self, "on_" + m["name"].removeprefix("raft."))
         change, reply = answer(p, m, mistake)
         self.record(p, m["name"], "receive", message=m["id"], peer=m["from"], **_fields(m), **change)
@@ -253,7 +266,8 @@ class Machine:
         if p.role == "candidate" and m["term"] == p.term and not m["reject"]:
             p.votes.add(m["from"])
             if self.agree(p, p.votes) or mistake:
-                p.role, p.stored = "leader", {}
+                p.role = "leader"
+                p.stored = {}
         return {}, None
 
     def on_append_entries(self, p: Process, m: dict[str, Any], mistake: bool) -> Any:
@@ -262,7 +276,9 @@ class Machine:
             mistake and m["index"] <= len(p.log)
         ):
             return {}, {"reject": True, "index": 0}
-        p.role, change, end = "follower", {}, m["index"] + len(m["entries"])
+        p.role = "follower"
+        change = {}
+        end = m["index"] + len(m["entries"])
         conflict = [i for i, e in enumerate(m["entries"], m["index"]) if i >= len(p.log) or p.log[i][0] != e[0]]
         if conflict or mistake:
             start = m["index"] if mistake else conflict[0]

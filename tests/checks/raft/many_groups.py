@@ -44,7 +44,9 @@ def played(random: Random, steps: int, sparse: bool) -> list[Row]:
 
 def draw_damage(random: Random) -> Callable[[list[Row]], list[Row]]:
     """One way in which a recording can lack something, or be unusual."""
-    field, share, server = random.choice(FIELDS), random.choice([0.03, 0.3, 1]), f"n{random.randrange(3)}"
+    field = random.choice(FIELDS)
+    share = random.choice([0.03, 0.3, 1])
+    server = f"n{random.randrange(3)}"
     name = random.choice(["request_vote", "request_vote_response", "append_entries", "append_entries_response", "init"])
     kinds = random.choice([("send",), ("receive",), ("send", "receive", "internal")])
     leader = random.choice(["n0", "n1", "none", "10.0.0.1"])
@@ -97,7 +99,8 @@ def interleave(random: Random, groups: Sequence[list[Row]], run: Run | None = No
     """One trace of all groups, each of which keeps the order of its rows."""
     turns = [number for number, rows in enumerate(groups) for _ in rows]
     random.shuffle(turns)
-    builder, remaining = TraceBuilder((), run), [iter(rows) for rows in groups]
+    builder = TraceBuilder((), run)
+    remaining = [iter(rows) for rows in groups]
     for number in turns:
         builder.add(next(remaining[number]) | {"raft.group": number})
     return builder.build()
@@ -105,7 +108,8 @@ def interleave(random: Random, groups: Sequence[list[Row]], run: Run | None = No
 
 def many_groups(seed: int) -> Trace:
     random = Random(seed)
-    steps, sparse = random.choice([15, 60, 200]), random.random() < 0.5
+    steps = random.choice([15, 60, 200])
+    sparse = random.random() < 0.5
     shared = [draw_damage(random) for _ in range(random.choice([0, 1, 2, 4]))]
     originals = [played(random, steps, sparse) for _ in range(random.randint(1, 4))]
     groups = []

@@ -75,7 +75,9 @@ def test_the_views_do_not_grow_with_the_groups(flaw: str, most_views: int, monke
         "violation": [*rows, {"process": "n3", "kind": "internal", "name": "raft.become_leader", "raft.term": 2}],
         "gap": [*rows[:-8], *rows[-7:]],
     }
-    trace, views, build = interleave(Random(1), [*[rows] * 25, flawed[flaw], *[rows] * 25]), [], Raft.__init__
+    trace = interleave(Random(1), [*[rows] * 25, flawed[flaw], *[rows] * 25])
+    views = []
+    build = Raft.__init__
     monkeypatch.setattr(Raft, "__init__", lambda view, execution: views.append(build(view, execution)))
     safety = results(trace)["raft.election-safety"]
     assert len(views) <= most_views + bool(flaw)

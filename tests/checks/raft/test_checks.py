@@ -17,7 +17,9 @@ from tracekit.trace.run import Run
 
 NAMES = [name for name in checks() if name.startswith("raft.")]
 FIVE = ("n1", "n2", "n3", "n4", "n5")
-A, B, C = (1, "a"), (1, "b"), (2, "c")
+A = (1, "a")
+B = (1, "b")
+C = (2, "c")
 
 
 def replicated() -> Events:

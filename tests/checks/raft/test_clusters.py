@@ -14,7 +14,9 @@ from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.trace import Trace
 
-HOLDS, VIOLATED, UNKNOWN = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNKNOWN
+HOLDS = Verdict.HOLDS
+VIOLATED = Verdict.VIOLATED
+UNKNOWN = Verdict.UNKNOWN
 NAMES = {"wipe": "raft.bootstrap", "lead": "raft.become_leader", "is": "raft.state", "learn": "raft.learn_leader"}
 
 
@@ -106,7 +108,8 @@ def test_a_followed_run_agrees_with_the_whole_run(name: str, tmp_path: Path, mon
 @pytest.mark.slow
 @pytest.mark.parametrize(("second_start", "expected"), [(0, UNKNOWN), (1, VIOLATED)])
 def test_parts_notice_a_fresh_start_in_the_middle_of_a_long_run(second_start: int, expected: Verdict) -> None:
-    builder, name = TraceBuilder(), "raft.state-machine-safety"
+    builder = TraceBuilder()
+    name = "raft.state-machine-safety"
     for life, start in enumerate((0, second_start)):
         events = [{"name": "raft.state", "raft.term": term, "raft.role": "follower"} for term in (start, 1)]
         for index in range(1, 4000):
@@ -132,14 +135,17 @@ def test_a_wiped_server_may_not_vote_again_in_an_old_term() -> None:
 
 
 def test_stragglers_of_an_earlier_cluster_are_no_certain_violation() -> None:
-    name, first = "raft.term-monotonic", "1 a is 6 cluster=x; 2 a is 7 cluster=y; 3 a is 1; 4 a is 2"
+    name = "raft.term-monotonic"
+    first = "1 a is 6 cluster=x; 2 a is 7 cluster=y; 3 a is 1; 4 a is 2"
     assert result_of(whole(run(first), check=(name,)), name).verdict is UNKNOWN
     assert result_of(whole(run(f"{first}; 5 a is 1"), check=(name,)), name).verdict is VIOLATED
 
 
 def restarted_clusters(draw: random.Random, start: str, buggy: int) -> Trace:
     """Three clusters of the same servers, one after another. In the one numbered `buggy`, terms have two leaders."""
-    servers, second, events = list("abcde"[: draw.choice([3, 5])]), 0, []
+    servers = list("abcde"[: draw.choice([3, 5])])
+    second = 0
+    events = []
     for cluster in range(3):
         for server in draw.sample(servers, len(servers)):
             second += draw.choice([0, 0, 1])

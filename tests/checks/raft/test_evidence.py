@@ -12,9 +12,10 @@ from tracekit.registry import checks
 from tracekit.results import Verdict
 from tracekit.trace.trace import SetAside, SetAsides
 
-HOLDS, VIOLATED, UNKNOWN, NOT_APPLICABLE = (
-    Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.NOT_APPLICABLE
-)  # fmt: skip
+HOLDS = Verdict.HOLDS
+VIOLATED = Verdict.VIOLATED
+UNKNOWN = Verdict.UNKNOWN
+NOT_APPLICABLE = Verdict.NOT_APPLICABLE
 
 ELECTIONS = {
     "a vote whose sender the message's other end shows": ("leader-quorum", HOLDS, """

@@ -45,7 +45,8 @@ def open_questions(run: oracle.Run) -> frozenset[str]:
 
 
 def compare(trace: Trace) -> dict[str, CheckResult]:
-    found, run = results(trace), oracle.Run(trace)
+    found = results(trace)
+    run = oracle.Run(trace)
     assume(not run.unclear)
     definitions = dict(oracle.COUNTED)
     if "raft.apply_index" not in trace:

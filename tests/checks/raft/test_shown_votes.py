@@ -20,7 +20,9 @@ from tracekit.trace.columns import from_arrow
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-HOLDS, VIOLATED, UNKNOWN = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNKNOWN
+HOLDS = Verdict.HOLDS
+VIOLATED = Verdict.VIOLATED
+UNKNOWN = Verdict.UNKNOWN
 RULE = "raft.leader-quorum"
 
 START = [f'{name} raft.init raft.term=0 raft.role=follower raft.vote=""' for name in "abc"]

@@ -23,7 +23,8 @@ from tracekit.trace.parquet import read_parquet, write_parquet
 @st.composite
 def requests(draw: st.DrawFn) -> tuple[dict[int, tuple[int, int]], dict[int, int]]:
     """Spans that lie within their parents, or go on after them."""
-    spans, parent = {0: (0, draw(st.integers(1, 12)))}, {}
+    spans = {0: (0, draw(st.integers(1, 12)))}
+    parent = {}
     for child in range(1, draw(st.integers(1, 7))):
         parent[child] = draw(st.integers(0, child - 1))
         start = draw(st.integers(*spans[parent[child]]))

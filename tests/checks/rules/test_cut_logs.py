@@ -31,7 +31,8 @@ FAMILIES = {
 @examples(15)
 @given(st.integers(0, 9), st.integers(0, 2**32), st.booleans())
 def test_several_logs_cut(protocol: str, seed: int, drawn: int, indexed: bool) -> None:
-    draw, whole = Random(drawn), correct_run(protocol, seed, 4)
+    draw = Random(drawn)
+    whole = correct_run(protocol, seed, 4)
     kept = whole.kind == Kind.FAULT  # they say who is Byzantine
     for process in np.unique(whole.process):
         rows = np.flatnonzero(whole.process == process)

@@ -72,7 +72,8 @@ def test_only_an_unmarked_file_of_concatenated_logs_counts_as_cut(events: str, c
 
 def test_gaps_in_seq_are_found_by_process_and_counted() -> None:
     execution = run(JUMP_AT_B)
-    gaps, a = Gaps(execution), execution.trace.process[:1]
+    gaps = Gaps(execution)
+    a = execution.trace.process[:1]
     assert gaps.rows_after_gap.tolist() == [3]
     assert gaps.missing_row_count == 2
     assert gaps.in_seq(a) is None
@@ -123,7 +124,8 @@ def test_the_two_policies(execution: Execution, declared: list[bool], assumed: l
 
 def test_a_whole_log_proves_nothing_about_a_sort_of_event_that_it_never_records() -> None:
     execution = run("a tick\n b tock", BOTH_WHOLE)
-    timeline, policy = Timeline(execution), DeclaredWhole(execution)
+    timeline = Timeline(execution)
+    policy = DeclaredWhole(execution)
     tick = int(timeline.texts("name")[0])
     assert timeline.records(timeline.named("tick")).tolist() == [True, False]
     assert policy.why_missing(Kind.INTERNAL, 0, tick) is None

@@ -34,7 +34,8 @@ BACK = operations(("c1", "write", 1), ("c1", "write", 2), ("c2", "read", 2), ("c
 
 def judged(rows: list[Row], name: str, skip: int, start: int = 0) -> CheckResult:
     """skip: from this row on, its process's places are two further. start: the first place of each process."""
-    builder, places = TraceBuilder(), dict.fromkeys({row["process"] for row in rows}, start)
+    builder = TraceBuilder()
+    places = dict.fromkeys({row["process"] for row in rows}, start)
     for number, row in enumerate(rows):
         places[row["process"]] += 2 * (number == skip)
         builder.add({**row, "seq": places[row["process"]]})

@@ -105,7 +105,8 @@ def timeline_of(events: str, numbered: bool = True) -> Timeline:
 
 def test_a_log_reaches_the_events_that_precede_its_last_line() -> None:
     timeline = timeline_of("a send m message=1\n a tick\n b tick\n b receive m message=1")
-    policy, b = timeline.assumed_whole, np.array([timeline.codes["b"]])
+    policy = timeline.assumed_whole
+    b = np.array([timeline.codes["b"]])
     assert policy.intact.all()
     assert not policy.processes.any()
     assert policy.reaches(b, np.arange(4)).tolist() == [True, False, True, True]

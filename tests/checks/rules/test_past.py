@@ -57,7 +57,8 @@ def test_the_past_of_the_leader() -> None:
 )
 def test_who_voted_before_the_leader_led(events: str, recorded: list[int], allowing_for_gaps: list[int]) -> None:
     timeline = Timeline(Execution(recording(events)))
-    past, lead = Past(timeline, timeline.process, {"ask": "vote"}), acts(timeline, "lead")
+    past = Past(timeline, timeline.process, {"ask": "vote"})
+    lead = acts(timeline, "lead")
     voted = past.who_did(lead, acts(timeline, "vote"), "process", "term")[0, [timeline.codes[name] for name in "ab"]]
     assert voted.tolist() == recorded
     assert past.assuming_whole(voted, lead.at).tolist() == allowing_for_gaps

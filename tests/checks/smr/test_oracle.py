@@ -47,7 +47,8 @@ def copies(seed: int, mistakes: bool) -> list[Row]:
     for name in states:
         tell(name, "init")
     for _ in range(draw.randrange(25)):
-        process, wrong = draw.choice("abc"), mistakes and draw.random() < 0.2
+        process = draw.choice("abc")
+        wrong = mistakes and draw.random() < 0.2
         index, done = states[process]
         dice = draw.random()
         if dice < 0.75 and index < len(log):
@@ -138,7 +139,8 @@ def test_names_and_the_order_of_rows_do_not_matter(seed: int, draw: random.Rando
         numbered.append({**row, "seq": counts[row["process"]]})
         counts[row["process"]] += 1
     changed = [{**row, "process": f"p{row['process']}"} for row in draw.sample(numbered, len(numbered))]
-    first, second = results(trace_of(rows)), results(trace_of(changed))
+    first = results(trace_of(rows))
+    second = results(trace_of(changed))
     for name in SMR:
         assert (first[name].violations_total, first[name].examined) == (
             second[name].violations_total,

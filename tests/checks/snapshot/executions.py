@@ -23,7 +23,8 @@ class Bank:
     """
 
     def __init__(self, random: Random, rate: float, totals: bool) -> None:
-        self.random, self.rate = random, rate
+        self.random = random
+        self.rate = rate
         self.names = NAMES[: random.randint(2, 3)]
         self.rows: list[Row] = []
         self.seqs = dict.fromkeys(self.names, 0)
@@ -124,7 +125,8 @@ class Marked(Bank):
         row = self.take(fifo=True)
         if row is None:
             return
-        q, p = row["process"], row["peer"]
+        q = row["process"]
+        p = row["peer"]
         if row["name"] == "bank.transfer":
             self.balance[q] += 1
             for (name, _), channels in self.open.items():
@@ -174,7 +176,9 @@ class Colored(Bank):
         row = self.take(fifo=False)
         if row is None:
             return
-        q, p, color = row["process"], row["peer"], row["snapshot.color"]
+        q = row["process"]
+        p = row["peer"]
+        color = row["snapshot.color"]
         if not self.wrong():
             self.redden(q, color, **({} if self.wrong() else {"snapshot.before_receive": True}))
         self.balance[q] += 1

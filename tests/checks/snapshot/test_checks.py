@@ -50,7 +50,8 @@ def marker(p: str, q: str, message: int) -> list[Row]:
 
 def right() -> list[Row]:
     """a begins; message 7 is in flight from b to a, which numbers of the column message name."""
-    go, come = marker("a", "b", 1), marker("b", "a", 2)
+    go = marker("a", "b", 1)
+    come = marker("b", "a", 2)
     return [
         send("b", "a", 7), record("a", value=5), go[0],
         go[1], record("b", value=4), state("b", "a", [], value=0), come[0],
@@ -161,7 +162,8 @@ def test_the_inconsistent_cut_is_told_first_and_then_its_cause() -> None:
 
 
 def test_several_initiators_are_allowed() -> None:
-    go, come = marker("a", "b", 1), marker("b", "a", 2)
+    go = marker("a", "b", 1)
+    come = marker("b", "a", 2)
     rows = [record("a"), record("b"), go[0], come[0], go[1], state("b", "a", []), come[1], state("a", "b", [])]
     assert judge(rows).verdict is Verdict.HOLDS
 

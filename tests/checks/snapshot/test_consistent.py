@@ -20,8 +20,11 @@ from tracekit.trace.parquet import write_parquet
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
-NAME, MARKERS = "snapshot.consistent", "snapshot.chandy-lamport"
-HOLDS, VIOLATED, UNKNOWN = Verdict.HOLDS, Verdict.VIOLATED, Verdict.UNKNOWN
+NAME = "snapshot.consistent"
+MARKERS = "snapshot.chandy-lamport"
+HOLDS = Verdict.HOLDS
+VIOLATED = Verdict.VIOLATED
+UNKNOWN = Verdict.UNKNOWN
 
 
 def built(rows: list[Row], **run: Any) -> Trace:
@@ -235,7 +238,8 @@ def test_markers_without_channel_states_are_still_judged(quiescent: bool) -> Non
     assert verdict([event("a", "internal", "init", total=10), *rows]) is HOLDS
     assert verdict([event("a", "internal", "init", total=8), *rows]) == ["total-not-conserved"]
     assert verdict(rows[:-1]) is UNKNOWN
-    go, back = marker("a", "b", 1), marker("b", "a", 2)
+    go = marker("a", "b", 1)
+    back = marker("b", "a", 2)
     late = [record("a"), send("a", "b", 9), go[0], take("b", "a", 9), go[1], record("b"), *back]
     assert verdict(late) == ["inconsistent-cut", "message-before-marker"]
 

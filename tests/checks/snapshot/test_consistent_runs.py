@@ -25,7 +25,8 @@ from tracekit.results import CheckResult, Verdict
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.trace import Trace
 
-NAME, IDS = "snapshot.consistent", (1, 2, 3)
+NAME = "snapshot.consistent"
+IDS = (1, 2, 3)
 PARTS = ("snapshot.record", "snapshot.channel_state")
 SEEDS = st.integers(0, 2**32)
 
@@ -82,9 +83,11 @@ class AnyAlgorithm(Bank):
 def stamped(bank: Bank) -> list[Row]:
     """The rows with vector clocks in which only sends and receives tick."""
     now = {name: [0] * len(bank.names) for name in bank.names}
-    carried, rows = {}, []
+    carried = {}
+    rows = []
     for row in bank.rows:
-        process, clock = row["process"], now[row["process"]]
+        process = row["process"]
+        clock = now[row["process"]]
         if row["kind"] != "internal":
             clock = list(map(max, clock, carried.get(row["message"], clock)))
             clock[bank.names.index(process)] += 1
@@ -114,7 +117,8 @@ def results_of(rows: list[Row]) -> list[Row]:
 @given(SEEDS, st.sampled_from([0.0, 0.1, 0.5]))
 def test_every_sort_of_evidence_shows_the_cuts_of_the_definition(seed: int, rate: float) -> None:
     bank = AnyAlgorithm(seed, rate)
-    inconsistent, rows = oracle.inconsistent(bank.rows), stamped(bank)
+    inconsistent = oracle.inconsistent(bank.rows)
+    rows = stamped(bank)
     states = [row for row in rows if row["name"] == "snapshot.record"]
     for recording in (
         log(bank.rows, bank.names, "snapshot.value"),
@@ -132,7 +136,8 @@ def test_every_sort_of_evidence_shows_the_cuts_of_the_definition(seed: int, rate
 @given(SEEDS, st.sampled_from([0.0, 0.1, 0.5]))
 def test_results_alone_show_the_sums_of_the_definition(seed: int, rate: float) -> None:
     bank = AnyAlgorithm(seed, rate)
-    sums, rows = oracle.sums(bank.rows), results_of(bank.rows)
+    sums = oracle.sums(bank.rows)
+    rows = results_of(bank.rows)
     wrong = {id for id, held in sums.items() if held != 10 * len(bank.names)}
     result = judge(log(rows, bank.names))
     assert blamed(result) == wrong
@@ -144,7 +149,8 @@ def test_results_alone_show_the_sums_of_the_definition(seed: int, rate: float) -
 @examples(100)
 @given(SEEDS, st.booleans(), st.booleans(), st.sampled_from([0.05, 0.2, 0.5]))
 def test_lost_lines_raise_no_alarm(seed: int, has_total: bool, has_messages: bool, loss: float) -> None:
-    bank, draw = AnyAlgorithm(seed, 0), Random(seed)
+    bank = AnyAlgorithm(seed, 0)
+    draw = Random(seed)
     rows = bank.rows if has_messages else results_of(bank.rows)
     kept = [row for row in rows if row["name"] == "snapshot.init" or draw.random() > loss]
     left_out = () if has_total else ("snapshot.total", "snapshot.outgoing")

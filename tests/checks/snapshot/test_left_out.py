@@ -29,7 +29,8 @@ def test_sorts_of_events_left_out(protocol: str, seed: int, drawn: int, indexed:
 @examples(25)
 @given(PROTOCOLS, st.integers(0, 15), st.integers(0, 2**32))
 def test_a_field_left_out_by_one_process_or_by_all(protocol: str, seed: int, drawn: int) -> None:
-    draw, trace = Random(drawn), correct_run(protocol, seed, 3)
+    draw = Random(drawn)
+    trace = correct_run(protocol, seed, 3)
     fields = sorted(name for name in trace.columns if name.startswith("snapshot.") or name in ("message", "peer"))
     for field in draw.sample(fields, 3):
         process = draw.choice(trace.processes)
@@ -41,7 +42,8 @@ def test_a_field_left_out_by_one_process_or_by_all(protocol: str, seed: int, dra
 @examples(40)
 @given(PROTOCOLS, st.integers(0, 15), st.integers(0, 2**32), st.booleans(), st.booleans())
 def test_beginnings_and_ends_left_out(protocol: str, seed: int, drawn: int, begin: bool, all_of_them: bool) -> None:
-    draw, trace = Random(drawn), correct_run(protocol, seed, 3)
+    draw = Random(drawn)
+    trace = correct_run(protocol, seed, 3)
     rows = np.arange(len(trace))
     mine = rows if all_of_them else np.flatnonzero(trace.process == draw.randrange(3))
     place = draw.randrange(1, len(mine))

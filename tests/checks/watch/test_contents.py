@@ -25,7 +25,8 @@ def anomalies(text: str, whole: bool = True) -> set[str]:
 def replay(random: Random, lost: float) -> tuple[str, list[Event]]:
     """Returns the writes, of which some have no response, and the correct events."""
     store: dict[str, tuple[int, int]] = {}
-    writes, events = "", list[Event]()
+    writes = ""
+    events: list[Event] = []
     for revision in range(2, 10):
         key = random.choice("ab")
         value = None if key in store and random.random() < 0.3 else 10 * revision

@@ -15,7 +15,8 @@ from tests.oracle.watch import Step, Watch
 from tests.strategies import examples
 from tracekit.analysis.whole import analyze
 
-KEYS, REVISIONS = st.sampled_from(["a", "ab", "b"]), st.integers(1, 6)
+KEYS = st.sampled_from(["a", "ab", "b"])
+REVISIONS = st.integers(1, 6)
 WRITES = st.lists(st.tuples(REVISIONS, KEYS), max_size=8, unique=True)
 STEPS = st.lists(st.tuples(REVISIONS, KEYS | st.none()), max_size=5)
 WATCHES = st.lists(st.builds(Watch, KEYS, st.booleans(), st.integers(0, 3), STEPS), min_size=1, max_size=3)

@@ -39,7 +39,9 @@ def test_definitions(leaders: list[tuple[int, int]], disks: list[oracle.Disk]) -
 
 def ensemble(random: Random) -> list[oracle.Disk]:
     """In each epoch two of three servers take the newer of their histories, and log some of its leader's proposals."""
-    histories, logs, snapshots = [[1], [1], [1]], [[1], [1], [1]], [0, 0, 0]
+    histories = [[1], [1], [1]]
+    logs = [[1], [1], [1]]
+    snapshots = [0, 0, 0]
     for epoch in range(1, 6):
         quorum = random.sample(range(3), 2)
         chosen = max((histories[k] for k in quorum), key=lambda history: history[-1])
@@ -50,7 +52,8 @@ def ensemble(random: Random) -> list[oracle.Disk]:
             else:
                 logs[k] = [z for z in logs[k] if z not in abandoned] + [z for z in chosen if z not in histories[k]]
             proposals = [(epoch << 32) + n for n in range(1, random.randint(2, 5))]
-            histories[k], logs[k] = chosen + proposals, logs[k] + proposals
+            histories[k] = chosen + proposals
+            logs[k] = logs[k] + proposals
     return [(snapshot, [(zxid, zxid) for zxid in log]) for snapshot, log in zip(snapshots, logs, strict=True)]
 
 

@@ -133,7 +133,8 @@ def test_nothing_leaks_from_an_anonymous_excerpt(ending: str, tmp_path: Path) ->
         clocks=dict.fromkeys(("SECRET-a", "SECRET-b"), "SECRET-clock"), bounds={"SECRET": 1},
         broken_assumptions=("SECRET",),
     )  # fmt: skip
-    builder, values = TraceBuilder(run=declared), ['{"SECRET":[424242,42.4242]}', '"SECRET-2"']
+    builder = TraceBuilder(run=declared)
+    values = ['{"SECRET":[424242,42.4242]}', '"SECRET-2"']
     calls = [("a", "write", values[0]), ("a", "write", values[1]), ("b", "read", values[0])]
     for number, (client, f, value) in enumerate(calls):
         for kind in ("invoke", "ok"):

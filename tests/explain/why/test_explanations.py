@@ -55,7 +55,8 @@ def check_sentences(explanation: Explanation, this: int, ops: list[Op], order: l
     def number(event: str) -> int:
         return int(event[1:].partition(":")[0])
 
-    source, understood = -1, 0
+    source = -1
+    understood = 0
     shown = [number(step.event) for step in explanation.order]
     assert shown == [one for one in order if one in shown]
     for sentence in explanation.sentences:
@@ -74,7 +75,8 @@ def check_sentences(explanation: Explanation, this: int, ops: list[Op], order: l
         elif m := re.match(rf"That \S+ {TIMING} the", sentence):
             assert is_true(m[1], ops[source], ops[this])
         elif m := re.match(rf"{NAME} (?:{TIMING}|never|ended).*, and takes effect (\w+) (the|that)", sentence):
-            other, anchor = number(m[1]), this if m[4] == "the" else source
+            other = number(m[1])
+            anchor = this if m[4] == "the" else source
             assert is_true(m[2], ops[other], ops[anchor]) if m[2] else ops[other].outcome == "info"
             assert (order.index(other) < order.index(anchor)) == (m[3] == "before")
         elif m := re.match(r"(The|That) \S+ (never got a response|ended with an unknown outcome)", sentence):
@@ -106,7 +108,8 @@ def replay(ops: list[Op], family: many.Family) -> list[Any]:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", sorted({*OBJECTS, *(family.model for family in many.FAMILIES)}))
 def test_sentences_about_a_linearization_are_true(model: str) -> None:
-    rng, understood = random.Random(model), 0
+    rng = random.Random(model)
+    understood = 0
     while understood < 25:
         ops, family = many.drawn(model, rng)
         execution = Execution(histories.trace_of(ops, clock="true_time_ns"), Options(model=histories.empty(model)))
@@ -130,7 +133,8 @@ def test_sentences_about_a_linearization_are_true(model: str) -> None:
 
 @pytest.mark.slow
 def test_a_violated_history_never_has_all_its_responses_allowed() -> None:
-    rng, seen = random.Random(1), Counter[str]()
+    rng = random.Random(1)
+    seen = Counter[str]()
     for _ in range(30):
         ops, _ = many.drawn("cas-register", rng)
         execution = Execution(histories.trace_of(ops), Options(model="cas-register:initial=nil"))
@@ -149,7 +153,8 @@ def test_a_violated_history_never_has_all_its_responses_allowed() -> None:
     "model", ["sequential", "causal-convergence", "causal-memory", "causal", "pram", "read-your-writes"]
 )
 def test_sentences_about_sessions_are_true(model: str) -> None:
-    rng, missed = random.Random(model), 0
+    rng = random.Random(model)
+    missed = 0
     name = f"{'session' if model.startswith('read') else 'consistency'}.{model}"
     for _ in range(50):
         calls = [(rng.randrange(3), rng.choice("rw"), rng.choice("xy")) for _ in range(8)]
@@ -174,7 +179,9 @@ def test_sentences_about_sessions_are_true(model: str) -> None:
                 if m := re.search(rf"read sees (?:{NAME}|the initial)", sentence):
                     assert values[this] == (events.index(m[1]) + 1 if m[1] else 0)
                 elif m := re.match(rf"{NAME} finished before the read started, but (.*)", sentence):
-                    write, source, missed = events.index(m[1]), values[this] - 1, missed + 1
+                    write = events.index(m[1])
+                    source = values[this] - 1
+                    missed = missed + 1
                     assert source < write < this and calls[write][1:] == ("w", calls[this][2])
                     if model.startswith(("sequential", "causal")):
                         before_source = "ordered before" in m[2]
@@ -188,14 +195,16 @@ def test_sentences_about_sessions_are_true(model: str) -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("workload", ["registers", "lists", "repeated values", "scans", "sets", "counters"])
 def test_sentences_about_transactions_are_true(workload: str) -> None:
-    rng, seen = random.Random(workload), Counter[str]()
+    rng = random.Random(workload)
+    seen = Counter[str]()
     for _ in range(25):
         trace, named = transactions.recorded(transactions.drawn(rng, workload))
         level = rng.choice(["serializable", "snapshot", "read-committed", "strict-serializable"])
         execution = Execution(trace)
         check = analyze(execution, expect=level)[f"isolation.{level}"]
         for event, explanation in explained(execution, expect=level).items() if check else ():
-            this, order = named[event], [named[name] for name in check.certificate["commit_order"]]
+            this = named[event]
+            order = [named[name] for name in check.certificate["commit_order"]]
             assert explanation.check == check.check
             for sentence in explanation.sentences:
                 if m := re.search(r"it is number (\d+) of (\d+)", sentence):

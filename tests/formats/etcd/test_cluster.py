@@ -38,9 +38,11 @@ def test_the_history_of_the_page(tmp_path: Path) -> None:
 def test_the_interleaved_log_always_ends_where_the_lines_say() -> None:
     trace = joined(*sorted(FAULTS.iterdir()))
     assert trace.processes == ("n1", "n2", "n3", "n4") and analyze(trace).exit_code == 0
-    last, compared = {}, 0
+    last = {}
+    compared = 0
     for row in range(len(trace)):
-        fields, process = trace.fields(row), trace.process[row]
+        fields = trace.fields(row)
+        process = trace.process[row]
         if "raft.log_from" in fields:
             last[process] = fields["raft.log_from"], *fields["raft.entry_terms"]
         if fields.get("raft.last_index"):
@@ -59,7 +61,8 @@ def test_no_subset_raises_a_false_alarm() -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(12))
 def test_nor_do_files_that_were_cut(seed: int, tmp_path: Path) -> None:
-    draw, paths = random.Random(seed), []
+    draw = random.Random(seed)
+    paths = []
     for i, path in enumerate(draw.sample(sorted(FAULTS.rglob("*.gz")), 6)):
         data = gzip.decompress(path.read_bytes())
         start = draw.choice([0, draw.randrange(len(data) // 4)]) if ".log" in path.name else 0

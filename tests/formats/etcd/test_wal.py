@@ -66,7 +66,8 @@ def test_records_after_an_unwritten_sector_make_the_verdict_unknown(tmp_path: Pa
 
 
 def test_segments_in_any_order_and_with_one_missing(tmp_path: Path) -> None:
-    checksum, paths = 0, []
+    checksum = 0
+    paths = []
     for i in range(12):
         records = [*header(10), state(1, 0, i), entry(1, i + 1)]
         paths.append(written(tmp_path / f"{i:016x}-{i:016x}.wal", frames(records, checksum)))

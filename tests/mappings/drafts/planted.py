@@ -103,7 +103,8 @@ def other_command(random: Random) -> Story:
 def clock_goes_back(random: Random) -> Story:
     entries = []
     for k in range(10):
-        sender, receiver = f"p{k % 3}", f"p{(k + 1) % 3}"
+        sender = f"p{k % 3}"
+        receiver = f"p{(k + 1) % 3}"
         for step, (who, event, way, peer) in enumerate(
             ((sender, "send", "to", receiver), (receiver, "recv", "from", sender))
         ):
@@ -169,8 +170,10 @@ def logs(seed: int) -> Iterator[Log]:
     """One log of each family in each style."""
     random = Random(seed)
     for tell, style in product(STORIES, STYLES):
-        story, start = tell(random), random.choice(STARTS)
-        write, culprit = partial(_line, style=style, start=start, actor=story.actor), story.entries[story.culprit]
+        story = tell(random)
+        start = random.choice(STARTS)
+        write = partial(_line, style=style, start=start, actor=story.actor)
+        culprit = story.entries[story.culprit]
         correct = [write(e, spared=k in (story.culprit, *story.witnesses)) for k, e in enumerate(story.entries)]
         faulty = list(correct)
         faulty[story.culprit] = write(culprit._replace(values=culprit.values | story.wrong), spared=True)

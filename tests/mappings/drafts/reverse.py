@@ -52,7 +52,8 @@ def trials(log: Log, damage: str, random: Random) -> Iterator[Trial]:
 
 def judge(every: Iterable[Trial], folder: Path) -> tuple[Counter[tuple[bool, int]], list[str]]:
     """Counts the exit codes of correct and of faulty logs, and lists the wrong verdicts."""
-    codes, wrong = Counter[tuple[bool, int]](), []
+    codes = Counter[tuple[bool, int]]()
+    wrong = []
     for number, trial in enumerate(every):
         path = folder / f"{number}.log"
         path.write_text(trial.text)
@@ -78,7 +79,8 @@ def main() -> int:
     parser.add_argument("--seeds", type=int, default=1, metavar="N")
     parser.add_argument("--logs", type=int, metavar="N", help="stop after this many")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="an existing folder for the logs")
-    chosen, random = parser.parse_args(), Random(0)
+    chosen = parser.parse_args()
+    random = Random(0)
     every = (t for seed in range(chosen.seeds) for log in logs(seed) for d in DAMAGES for t in trials(log, d, random))
     with TemporaryDirectory() as folder:
         codes, wrong = judge(islice(every, chosen.logs), chosen.keep or Path(folder))

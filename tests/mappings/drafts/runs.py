@@ -12,12 +12,16 @@ class Network:
     """Three processes with FIFO channels and both kinds of logical clock."""
 
     def __init__(self, seed):
-        self.random, self.events, self.sent = random.Random(seed), [], 0
+        self.random = random.Random(seed)
+        self.events = []
+        self.sent = 0
         self.channels = {pair: deque() for pair in permutations(range(N), 2)}
-        self.lamport, self.vector = [0] * N, [[0] * N for _ in range(N)]
+        self.lamport = [0] * N
+        self.vector = [[0] * N for _ in range(N)]
 
     def log(self, p, kind, merge=None, **fields):
-        before, was = list(self.vector[p]), self.lamport[p]
+        before = list(self.vector[p])
+        was = self.lamport[p]
         if merge:
             self.lamport[p] = max(self.lamport[p], merge.lamport)
             self.vector[p] = list(map(max, self.vector[p], merge.vector))
@@ -45,9 +49,11 @@ class Network:
 
 def clocks(seed, bug, fifo=True):
     """Random messages. With the bug, one receive ticks but does not merge, so it ends up behind its send."""
-    net, pending = Network(seed), bool(bug)
+    net = Network(seed)
+    pending = bool(bug)
     while len(net.events) < 30 or net.busy() or pending:
-        p, dice = net.random.randrange(N), net.random.random()
+        p = net.random.randrange(N)
+        dice = net.random.random()
         if net.busy() and (dice < 0.45 or (len(net.events) >= 30 and not pending)):
             queue = net.channels[net.random.choice(net.busy())]
             send = queue.popleft() if fifo else queue.pop()
@@ -75,7 +81,10 @@ def bank(seed, bug):
 
 
 def _bank(seed, bug):
-    net, balance, recorded, recording = Network(seed), [100] * N, set(), {}
+    net = Network(seed)
+    balance = [100] * N
+    recorded = set()
+    recording = {}
     planted = in_flight = False
 
     def record(p):
@@ -111,7 +120,8 @@ def _bank(seed, bug):
                 held = recording.pop(pair)
                 in_flight |= bool(held)
                 if bug == "omits" and held and not planted:
-                    held, planted = held[1:], True
+                    held = held[1:]
+                    planted = True
                 net.log(p, "channel", peer=source, held=held)
             elif pair in recording:
                 recording[pair].append(send)
@@ -125,9 +135,13 @@ def _bank(seed, bug):
 
 def store(seed, bug):
     """Reads and writes of three clients at three replicas. With the bug, one read returns an overwritten value."""
-    dice, calls, written, pending = random.Random(seed), [], {"x": [], "y": []}, bool(bug)
+    dice = random.Random(seed)
+    calls = []
+    written = {"x": [], "y": []}
+    pending = bool(bug)
     while len(calls) < 30 or pending:
-        key, ms = dice.choice("xy"), 20 * len(calls) + dice.randrange(5)
+        key = dice.choice("xy")
+        ms = 20 * len(calls) + dice.randrange(5)
         writes = not written[key] or dice.random() < 0.4
         if writes:
             written[key].append(100 + len(calls))
@@ -142,7 +156,10 @@ def store(seed, bug):
 
 def raft(seed, bug):
     """Four terms of Raft. The bugs: a second `leader` in a term, a second `vote`, another command to `apply`."""
-    dice, events, role, index = random.Random(seed), [], ["follower"] * N, 0
+    dice = random.Random(seed)
+    events = []
+    role = ["follower"] * N
+    index = 0
 
     def log(p, kind, **fields):
         role[p] = kind if kind in ("follower", "candidate", "leader") else role[p]

@@ -13,7 +13,8 @@ from tests.mappings.drafts.logs import calls, drafted, iso, row, run
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 
 
-CORRECT, STALE = list(calls(stale=False)), list(calls(stale=True))
+CORRECT = list(calls(stale=False))
+STALE = list(calls(stale=True))
 ANONYMOUS = [row(op=c.f, key=c.key, value=c.value, ts=iso(c.end)) for c in CORRECT]
 TURNS = [(0, "a", "acquired"), (1, "b", "acquired"), (2, "a", "released"), (3, "b", "released")]
 
@@ -44,7 +45,8 @@ MISREAD = {
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("question", MISREAD)
 def test_the_question_prevents_a_wrong_verdict(question: str) -> None:
-    command, alarm = f"analyze {drafted('log', MISREAD[question])}", question.startswith("unsure")
+    command = f"analyze {drafted('log', MISREAD[question])}"
+    alarm = question.startswith("unsure")
     mapping = Path("log.toml")
     mapping.write_text(mapping.read_text() + "harmless.'yielded lock cron' = true\n")  # it would excuse the alarm too
     found = run(command)
@@ -59,7 +61,8 @@ def test_questions_survive_a_conversion() -> None:
 
 
 def test_a_file_is_one_client_only_if_the_mapping_says_so() -> None:
-    command, mapping = f"analyze {drafted('log', ANONYMOUS)}", Path("log.toml")
+    command = f"analyze {drafted('log', ANONYMOUS)}"
+    mapping = Path("log.toml")
     mapping.write_text(re.sub(r"(?m)^(unsure|process).*", "", mapping.read_text()))
     assert "Is each file one client" in run(command)
 

@@ -267,8 +267,10 @@ I0324 03:40:42.273702       1 event.go:258] m-1 became leader
 I0324 03:50:42.273702       1 event.go:258] m-2 became leader
 """
 
-LINEARIZABLE, ELECTION = "consistency.linearizable", "raft.election-safety"
-EXCLUSION, DELIVERY = "lock.mutual-exclusion", "channel.delivery"
+LINEARIZABLE = "consistency.linearizable"
+ELECTION = "raft.election-safety"
+EXCLUSION = "lock.mutual-exclusion"
+DELIVERY = "channel.delivery"
 
 
 @pytest.mark.sweep(quick=2)

@@ -13,7 +13,8 @@ from tests.mappings.drafts.reverse import DAMAGES, judge, share_violated, trials
 
 @pytest.mark.slow
 def test_damaged_logs(tmp_path: Path) -> None:
-    random, damages = Random(0), list(DAMAGES)
+    random = Random(0)
+    damages = list(DAMAGES)
     some = list(logs(0))[::3]
     every = (trial for k, log in enumerate(some) for trial in trials(log, damages[k % len(damages)], random))
     codes, wrong = judge(every, tmp_path)

@@ -27,7 +27,8 @@ def lists_in(part, path=""):
             yield from lists_in(inner, f"{path}{name}.") if isinstance(inner, dict) else [(f"{path}{name}", inner)]
 
 
-LISTS, PROBES = dict(lists_in(WORDS)), defaultdict(list)
+LISTS = dict(lists_in(WORDS))
+PROBES = defaultdict(list)
 for line in Path(__file__).with_name("words.txt").read_text().splitlines():
     if match := re.fullmatch(r"([\w.*]+) \| (\w+) \| ?(.*) => (.*?)(?: \| (\w+))?", line):
         table = match[1].removesuffix("*")

@@ -19,7 +19,9 @@ import pyarrow.parquet as pq
 import tracekit
 from tests.mappings.drafts.runs import bank, clocks, raft, store
 
-LAMPORT, VECTOR, SNAPSHOT = "clock.lamport", "clock.vector", "snapshot.chandy-lamport"
+LAMPORT = "clock.lamport"
+VECTOR = "clock.vector"
+SNAPSHOT = "snapshot.chandy-lamport"
 LINEARIZABLE = "consistency.linearizable"
 
 
@@ -44,7 +46,8 @@ def style(run, check, file, bug="yes", head=""):
 
 def write(name, folder, *, buggy, seed=1, parquet=False):
     """Writes a run in a style, and returns the files. With `parquet`, a style of rows is saved as Parquet."""
-    chosen, files = STYLES[name], defaultdict(list)
+    chosen = STYLES[name]
+    files = defaultdict(list)
     for event in chosen.run(seed, buggy and chosen.bug):
         shown = chosen.show(event)
         files[chosen.file.format(p=event.p)] += shown if isinstance(shown, list) else [shown] if shown else []

@@ -17,8 +17,9 @@ from tracekit.execution import Execution
 from tracekit.inputs.server_line import split_header
 from tracekit.results import Violation
 
-MAX_BEFORE, MAX_AFTER = 3, 1
-"""How many elections, and how many faults, are listed on each side of the result."""
+# How many elections, and how many faults, are listed on each side of the result.
+MAX_BEFORE = 3
+MAX_AFTER = 1
 
 
 class Nearby(NamedTuple):

@@ -140,7 +140,8 @@ class _History:
 
     def _writes_of(self, operation: int, value: Any) -> Int64:
         """The calls that write a value to the key of an operation, also as the new value of a cas."""
-        key, invoked = self.operations.keys[0], self.operations.invoked
+        key = self.operations.keys[0]
+        invoked = self.operations.invoked
         if invoked is None:
             return np.empty(0, np.int64)
         writes = np.flatnonzero(self.is_write & (key == key[operation]) & invoked.present)
@@ -151,8 +152,10 @@ class _History:
 
     def call(self, number: int) -> Call:
         all_ = self.operations
-        invoke, completion = int(all_.invoke[number]), int(all_.completion[number])
-        first, last = invoke if invoke >= 0 else completion, completion if completion >= 0 else invoke
+        invoke = int(all_.invoke[number])
+        completion = int(all_.completion[number])
+        first = invoke if invoke >= 0 else completion
+        last = completion if completion >= 0 else invoke
         f, key = (None if column is None else column.at(number) for column in (all_.f, all_.key))
         values = all_.returned if self.is_read[number] or invoke < 0 else all_.invoked
         value = _parse(None if values is None else values.at(number))
@@ -162,7 +165,8 @@ class _History:
             is_alone = int((rivals & (all_.start <= all_.end[number]) & (all_.end >= all_.start[number])).sum()) == 1
             value = value[1] if f == "cas" and isinstance(value, list) and len(value) == 2 else value
             is_unique = value is not None and len(self._writes_of(number, value)) <= 1
-        start, end = time_at(self.trace, first), time_at(self.trace, last)
+        start = time_at(self.trace, first)
+        end = time_at(self.trace, last)
         return Call(str(f), None if key is None else str(key), value, first, last, start, end, is_unique, is_alone)
 
 

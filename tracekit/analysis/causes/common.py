@@ -46,7 +46,8 @@ def _stale_reads(execution: Execution) -> tuple[Int64, Int64]:
         return np.empty(0, np.int64), np.empty(0, np.int64)
     staleness = execution.derive(staleness_of)
     reads = staleness.reads[staleness.stale]
-    invokes, completions = staleness.begun(reads), staleness.ended(reads)
+    invokes = staleness.begun(reads)
+    completions = staleness.ended(reads)
     return np.where(invokes >= 0, invokes, completions), completions
 
 
@@ -55,7 +56,8 @@ def _servers(execution: Execution, invokes: Int64, completions: Int64) -> tuple[
     trace = execution.trace
     if (column := trace.get("replica.server")) is not None and column.texts is not None:
         return column.texts.to_pylist(), column.values[completions].astype(np.int64)
-    order, index = execution.happens_before, execution.program_order.index
+    order = execution.happens_before
+    index = execution.program_order.index
     if not len(order.receives) or order.recovered is not None:
         return [], np.full(len(completions), -1)
     last = order.last_receive[completions]
@@ -65,7 +67,8 @@ def _servers(execution: Execution, invokes: Int64, completions: Int64) -> tuple[
 
 
 def _served_by(servers: Counter[str], noun: str) -> str:
-    total, ranked = servers.total(), servers.most_common()
+    total = servers.total()
+    ranked = servers.most_common()
     if len(ranked) == 1:
         return f"{'Both' if total == 2 else f'All {total:,}'} {noun} were served by {ranked[0][0]}"
     shares = [f"{name} ({number:,})" for name, number in ranked[:MAX_NAMED]]
@@ -78,8 +81,11 @@ def _during(execution: Execution, invokes: Int64, completions: Int64, names: lis
     lasting = [one for one in run.episodes if one.end != one.start][: MAX_COMPARED // len(codes)]
     if run.clock is None or not lasting or not run.clock.has(np.append(invokes, completions)).all():
         return ""
-    since, until = run.clock.values[invokes], run.clock.values[completions]
-    best, most, partitioned = lasting[0], 0, np.zeros(len(codes), np.bool_)
+    since = run.clock.values[invokes]
+    until = run.clock.values[completions]
+    best = lasting[0]
+    most = 0
+    partitioned = np.zeros(len(codes), np.bool_)
     for episode in lasting:
         hit = run.overlaps(episode, since, until) & np.array([affects(episode, [name]) for name in names])[codes]
         best, most = (episode, int(hit.sum())) if hit.sum() > most else (best, most)

@@ -44,7 +44,8 @@ class Disturbances:
     """The faults and elections of a run, on the clock of the calls or else in the recorder's order."""
 
     def __init__(self, execution: Execution) -> None:
-        self.execution, self.trace = execution, execution.trace
+        self.execution = execution
+        self.trace = execution.trace
         clock = clock_of(self.trace)
         self.is_timed = clock is not None
         self.clock = clock if clock is not None else self.trace.get("index")

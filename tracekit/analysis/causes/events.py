@@ -30,7 +30,8 @@ class Events:
     """The `Evidence` in the trace itself."""
 
     def __init__(self, execution: Execution) -> None:
-        self.execution, self.trace = execution, execution.trace
+        self.execution = execution
+        self.trace = execution.trace
         self.at_server = self.trace.is_kind(Kind.INTERNAL, Kind.SEND, Kind.RECEIVE)
 
     def serving(self, read: Call, server: str | None) -> Sighting | None:
@@ -38,7 +39,8 @@ class Events:
         rows = [*(step[-1] for step in self._handling(read)), *self._with_request_id(read)[::-1]]
         names = [self.trace.processes[self.trace.process[row]] for row in rows]
         if not rows and self._applies[self.trace.process == self.trace.process[read.completion]].any():
-            rows, names = [read.completion], [self.trace.processes[self.trace.process[read.completion]]]
+            rows = [read.completion]
+            names = [self.trace.processes[self.trace.process[read.completion]]]
         if server is None and not self._handling(read) and len(set(names)) > 1:
             return None
         row = next((row for row, name in zip(rows, names, strict=True) if server in (None, name)), None)
@@ -82,7 +84,8 @@ class Events:
 
     def participants(self, call: Call) -> list[str]:
         """The servers that messages show to have been busy between a call's invocation and its response."""
-        order, program = self.execution.happens_before, self.execution.program_order
+        order = self.execution.happens_before
+        program = self.execution.program_order
         if not len(order.receives) or not self._handling(call):
             return []
         known = order.frontiers(call.completion)[0]
@@ -99,7 +102,8 @@ class Events:
         lead back to the request, only the last one is known to belong to the call.
         """
         steps: list[Int64] = []
-        index, process = self.execution.program_order.index, self.trace.process
+        index = self.execution.program_order.index
+        process = self.trace.process
         receive = self._last_receive(call.completion)
         if receive < 0 or index[receive] < index[call.invoke]:
             return []
@@ -145,7 +149,8 @@ class Events:
                 continue
             rows = np.flatnonzero(column.present & (column.values == column.values[own[0]]))
             if set(rows[~self.at_server[rows]].tolist()) <= set(own):
-                rows, clock = rows[self.at_server[rows]], clock_of(self.trace)
+                rows = rows[self.at_server[rows]]
+                clock = clock_of(self.trace)
                 return rows if clock is None else rows[order_by(clock.values[rows], rows)]
         return np.empty(0, np.int64)
 
@@ -154,7 +159,8 @@ class Events:
         if not write.is_unique or not is_searchable(write.text):
             return np.empty(0, np.int64)
         named = np.zeros(len(self.trace), np.bool_)
-        key, value = self.trace.get("key"), self.trace.get("value")
+        key = self.trace.get("key")
+        value = self.trace.get("value")
         if value is not None and value.at(write.invoke) is not None and write.f != "cas":
             named = value.present & (value.values == value.values[write.invoke])
             named &= True if key is None else key.values == key.values[write.invoke]
@@ -192,7 +198,8 @@ class Events:
         return Stage.SENT if self.trace.kind[row] == Kind.SEND else Stage.MENTIONED
 
     def _sighting(self, row: int, stage: Stage) -> Sighting:
-        fields, trace = self.trace.fields(row), self.trace
+        fields = self.trace.fields(row)
+        trace = self.trace
         message, peer = (None if fields.get(name) is None else str(fields[name]) for name in ("message", "peer"))
         position = int(self.execution.program_order.index[row])
         (event,) = self.execution.witness([row])

@@ -50,7 +50,8 @@ from tracekit.inputs.server_line import (
 from tracekit.results import WitnessEvent
 from tracekit.trace.trace import Trace
 
-MILLISECOND, QUARTER_HOUR = 10**6, 900 * 10**9
+MILLISECOND = 10**6
+QUARTER_HOUR = 900 * 10**9
 MAX_LINE = 4000
 """Only this many characters of a line are examined."""
 MAX_APART_NS = 4 * QUARTER_HOUR
@@ -71,9 +72,12 @@ class Lines:
     """The `Evidence` in a run's files about the calls of some misses. It reads each file at most twice."""
 
     def __init__(self, execution: Execution, files: LogFiles, misses: Sequence[Miss]) -> None:
-        self.execution, self.trace, self.files = execution, execution.trace, files
+        self.execution = execution
+        self.trace = execution.trace
+        self.files = files
         self._servers = servers_of(self.trace)
-        self.paths, self.found = files.with_other_lines(), list[_Found]()
+        self.paths = files.with_other_lines()
+        self.found: list[_Found] = []
         calls = [call for miss in misses for call in (miss.read, miss.write, miss.source) if call and self.paths]
         self.quoted = files.quote(place for call in calls for place in self._places(call))
         words = {word for call in calls for word in (call.key or call.text, self._request_id(call))}
@@ -126,7 +130,8 @@ class Lines:
     # Which lines belong to a call
 
     def _naming(self, write: Call) -> list[Sighting]:
-        lines, value = list(self._with_request_id(write)), write.text
+        lines = list(self._with_request_id(write))
+        value = write.text
         if write.is_unique and value and is_searchable(value):
             near = self._with(write, value, *filter(None, [write.key]))
             lines += [one for one in near if names_write(one.event.text, write.key, value)]
@@ -152,7 +157,9 @@ class Lines:
     def _shared_ids(self) -> set[str]:
         """The request ids that several calls have, as those of one trace or of one counter for each client do."""
         ids = {named[1] for line in self.quoted.values() if (named := REQUEST.search(line))}
-        shared, seen, operations = set(), set[str](), self.execution.operations
+        shared = set()
+        seen: set[str] = set()
+        operations = self.execution.operations
         rows = np.where(operations.completion >= 0, operations.completion, operations.invoke)
         for path in self.files.paths if ids else ():
             own = self.files.lines_of(path, rows)
@@ -165,7 +172,8 @@ class Lines:
 
     def _during(self, call: Call) -> list[Sighting]:
         """The lines that name a call's key while the call is under way."""
-        slack, offset = self.skew_ns("", call), self._offset(call)
+        slack = self.skew_ns("", call)
+        offset = self._offset(call)
         if call.key is None or call.start is None or call.end is None or slack is None:
             return []
         lines: list[Sighting] = []
@@ -191,9 +199,11 @@ class Lines:
 
     def _sightings(self, found: _Found, rows: Int64, call: Call) -> Iterator[Sighting]:
         """Reads some lines. The text of each event is the line's message, for now."""
-        offset, name = self._offset(call) if len(rows) else 0, self.files.name(found.path)
+        offset = self._offset(call) if len(rows) else 0
+        name = self.files.name(found.path)
         for row in rows.tolist():
-            line, number = found.texts[row].as_py(), int(found.numbers[row])
+            line = found.texts[row].as_py()
+            number = int(found.numbers[row])
             header, message = split_header(line)
             stage = stage_of(message, [*filter(None, (call.key, call.text)), *self._servers])
             if (server := self.find_speaker(found.path, header, message, stage)) is None:
@@ -203,7 +213,8 @@ class Lines:
             lane = name_lane(server, self.trace)
             event = WitnessEvent(f"{lane}:{number}", message, f"{name}:{number}", as_quoted(line))
             one = Sighting(server, stage, event, name, number, time if is_timed else None)
-            peer, sent = PEER.search(message), MESSAGE.search(message)
+            peer = PEER.search(message)
+            sent = MESSAGE.search(message)
             yield replace(one, message=sent and sent[1], peer=peer and (same_server(peer[1], self._servers) or peer[1]))
 
     def find_speaker(self, path: Path, header: Sequence[str], message: str, stage: Stage) -> str | None:

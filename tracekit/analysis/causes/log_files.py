@@ -35,7 +35,9 @@ class LogFiles:
     """The text files of a run, and the files beside them that were skipped."""
 
     def __init__(self, trace: Trace) -> None:
-        self.trace, self.paths, self.accounts = trace, trace.files, trace.accounts
+        self.trace = trace
+        self.paths = trace.files
+        self.accounts = trace.accounts
         self._fingerprints = {fingerprint.path: fingerprint for fingerprint in trace.fingerprints}
 
     def name(self, path: Path) -> str:
@@ -45,7 +47,8 @@ class LogFiles:
 
     def with_other_lines(self) -> list[Path]:
         """The files that may say more than their events: a line gave none, or a mapping took only some of its parts."""
-        source, is_other = self.trace.get("source"), self.trace.is_kind(Kind.INTERNAL, Kind.SEND, Kind.RECEIVE)
+        source = self.trace.get("source")
+        is_other = self.trace.is_kind(Kind.INTERNAL, Kind.SEND, Kind.RECEIVE)
         codes = (
             [] if source is None or source.texts is None else unique(source.values[is_other & source.present]).tolist()
         )
@@ -59,7 +62,8 @@ class LogFiles:
 
     def lines_of(self, path: Path, rows: Int64) -> Int64:
         """The lines of a file that some events come from."""
-        source, line = self.trace.get("source"), self.trace.get("line")
+        source = self.trace.get("source")
+        line = self.trace.get("line")
         if source is None or source.texts is None or line is None or (code := source.code(self.name(path))) < 0:
             return np.empty(0, np.int64)
         lines: Int64 = line.values[rows[source.values[rows] == code]]
@@ -105,7 +109,8 @@ class LogFiles:
 
     def search(self, path: Path, pattern: str) -> tuple[Int64, pa.Array]:
         """The numbers and the texts of a file's lines that match an RE2 expression."""
-        numbers, lines = [np.empty(0, np.int64)], [pa.array([], pa.large_string())]
+        numbers = [np.empty(0, np.int64)]
+        lines = [pa.array([], pa.large_string())]
         for present, texts in read_pieces(path):
             hits = np.flatnonzero(matching(texts, pattern))
             numbers.append(present[hits])

@@ -59,7 +59,8 @@ class Spans:
         with suppress(TracekitError):
             spans = read_spans(self.execution.trace.files)
             columns = {name: spans.text(f"span.{name}") for name in ("trace", "id", "parent", "links", "name", "kind")}
-            service, instance = spans.text("span.service"), spans.text("span.instance")
+            service = spans.text("span.service")
+            instance = spans.text("span.instance")
             replicated = len(pc.unique(pc.binary_join_element_wise(service, instance.fill_null(""), "/")))
             server = service if replicated == len(pc.unique(service)) else pc.coalesce(instance, service)
             start = spans.times()[0]

@@ -131,7 +131,8 @@ class _Story:
 
     def _arrival(self, source: Evidence, own: list[Sighting], everywhere: list[Sighting]) -> tuple[str, str] | None:
         """The server recorded the write: too late, or in time."""
-        first, applied = own[0], next((one for one in own if one.stage is Stage.APPLIED), None)
+        first = own[0]
+        applied = next((one for one in own if one.stage is Stage.APPLIED), None)
         order = self._order(first)
         if order is Order.UNKNOWN:
             return None
@@ -155,7 +156,9 @@ class _Story:
 
     def _loss(self, source: Evidence, had: Sighting) -> tuple[str, str]:
         """What may have taken a write away again before the read."""
-        trace, served, older = self.execution.trace, self.served, self.miss.source
+        trace = self.execution.trace
+        served = self.served
+        older = self.miss.source
         if had.row is not None and served and served.row is not None:
             row = self.execution.derive(Disturbances).restart_between(had.row, served.row)
             if row is not None:
@@ -188,7 +191,8 @@ class _Story:
     def _by_participants(self, write: Call) -> tuple[str, str] | None:
         """No event names the write, but messages show that the two calls had no server in common."""
         events = Events(self.execution)
-        writers, readers = events.participants(write), events.participants(self.miss.read)
+        writers = events.participants(write)
+        readers = events.participants(self.miss.read)
         if not writers or not readers or set(writers) & set(readers):
             return None
         self.involved.update(writers)
@@ -206,7 +210,8 @@ class _Story:
 
     def _skew(self, source: Evidence, write: Call, sightings: list[Sighting]) -> int | None:
         """How far the server's clock may be from the reader's. None if the records contradict that bound."""
-        read, older = self.miss.read, self.miss.source
+        read = self.miss.read
+        older = self.miss.source
         bound = source.skew_ns(self.server, read) if any(one.server == self.server for one in sightings) else None
         if bound is None or read.start is None or read.end is None:
             return None
@@ -286,7 +291,8 @@ class _Story:
 
     def cause(self, code: str, summary: str) -> Cause:
         """Puts the steps among those of the witness: by time if there is one, and else just before the read."""
-        trace, (*witness, culprit) = self.execution.trace, self.violation.events
+        trace = self.execution.trace
+        *witness, culprit = self.violation.events
         write = self.miss.write
         is_write = [write is not None and trace.find(e.event) in (write.invoke, write.completion) for e in witness]
         times = [

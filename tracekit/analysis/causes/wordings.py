@@ -9,8 +9,9 @@ from enum import IntEnum
 from tracekit.formats.leftovers import has_words, signs_in
 from tracekit.inputs.server_line import SPEAKER, Stage, stage_of
 
-KEY, VALUE = "\x01", "\x02"
-"""These stand for a key of the run and for its value, so that lines about different writes are read only once."""
+# These stand for a key of the run and for its value, so that lines about different writes are read only once.
+KEY = "\x01"
+VALUE = "\x02"
 LEADERSHIP, NETWORK, OUTAGE = TOPICS = ("leadership", "network", "crash, pause or restart")
 """What a line may be about. Words alone do not prove what happened, so the line itself is always shown too."""
 _JSON_LABEL = re.compile(r'"[^"]*"\s*:')

@@ -16,7 +16,8 @@ from tracekit.trace.columns import Column, matching, numbers_of
 
 MAX_KEYS = 1_000
 """Only the values of this many keys are followed."""
-NO_KEY, SEVERAL_KEYS = -1, -2
+NO_KEY = -1
+SEVERAL_KEYS = -2
 _WRITES = "write|put|set|cas"
 _LABEL = rf"(?:^|[^\w.-])(?i:value|val|new_?value){BETWEEN}"
 _TEXT = r"""[^\s,;"'\\(){}\[\]=]*[^\s,;"'\\(){}\[\]=.:]"""

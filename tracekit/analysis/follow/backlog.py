@@ -79,18 +79,23 @@ class Backlog:
     """
 
     def __init__(self, logs: Sequence[Log], past: Past, config: Config, options: Options, horizon: int) -> None:
-        self.logs, self.past, self.options, self.horizon = logs, past, options, horizon
+        self.logs = logs
+        self.past = past
+        self.options = options
+        self.horizon = horizon
         self._read = [log for log in logs if log.summary]
         joined = sample_of_run(logs, config)
         _refuse_moved_times(joined, self._read)
         weights = joined.get(WEIGHT)
         assert weights is not None, "samples have weights"
-        self.weights, sample = weights.values, without_columns(joined, [WEIGHT])
+        self.weights = weights.values
+        sample = without_columns(joined, [WEIGHT])
         meanings = find_meanings([log.sample for log in self._read], sample)
         if past.sample is not None:
             sample = _doubt_earlier_links(sample, past.sample, meanings)
         self._own = [conform(link_piece(self._named(log), meanings), sample, sample.columns) for log in self._read]
-        rows, clock = stack(self._own), best_clock(sample)
+        rows = stack(self._own)
+        clock = best_clock(sample)
         self._traffic = self._messages_of(rows)
         clocks_differ = clock == "time_ns" and (past.clocks_differ or self._clocks_differ(sample))
         self.clock = None if len(logs) == 1 and (clock in LOGICAL or clocks_differ) else clock
@@ -98,14 +103,16 @@ class Backlog:
         moment = np.concatenate(self._moments)
         self._order = np.arange(len(rows)) if (moment[1:] >= moment[:-1]).all() else order_by(moment)
         if (self._order[1:] < self._order[:-1]).any():
-            rows, moment = rows.select(self._order), moment[self._order]
+            rows = rows.select(self._order)
+            moment = moment[self._order]
         self._log = np.repeat(np.arange(len(self._own)), list(map(len, self._own)))[self._order]
         censuses = [*([past.census] if past.census else []), Census.of(rows)]
         self.numbering = Numbering(censuses)
         if self.numbering.positions:
             position = ProgramOrder.of(rows).index + by_row(rows, censuses[-1].processes, self.numbering.positions[-1])
             rows = with_columns(rows, **{LOST: Column(rows.seq - position)})
-        self.rows, self.moment = rows, moment
+        self.rows = rows
+        self.moment = moment
         overlap = largest([log.summary.census.overlap for log in logs if log.summary])
         outline = outline_of(sample, self.numbering, len(logs) > 1, overlap)
         self.outline = replace(outline, clocks_differ=clocks_differ, lost_send=past.lost_send)
@@ -144,7 +151,8 @@ class Backlog:
     @cached_property
     def _awaits_send(self) -> Bool:
         """The receives whose send has not come, although the run records such sends."""
-        awaits, sample = np.zeros(len(self._traffic), np.bool_), self.outline.sample
+        awaits = np.zeros(len(self._traffic), np.bool_)
+        sample = self.outline.sample
         if "message" in sample:
             awaits[without_send(self._traffic, self._messages, sample)] = True
         return awaits[len(awaits) - len(self) :][self._order]
@@ -172,7 +180,8 @@ class Backlog:
             return EARLIEST
         if self.clock is None:
             return LATEST if len(self.logs) == 1 else EARLIEST
-        reached, timed = int(readings(log.sample, self.clock).max(initial=EARLIEST)), moment > EARLIEST
+        reached = int(readings(log.sample, self.clock).max(initial=EARLIEST))
+        timed = moment > EARLIEST
         if not log.logs_calls_at_end:
             disorder = np.maximum.accumulate(moment[timed]) - moment[timed]
             return max(EARLIEST, reached - int(disorder.max(initial=0)))
@@ -184,12 +193,14 @@ class Backlog:
 
     def _before(self, logs: Collection[str], margin: int) -> int:
         """How many of the first rows are earlier than all that these logs may still record."""
-        count, numbers = len(self), {log.name: number for number, log in enumerate(self._read)}
+        count = len(self)
+        numbers = {log.name: number for number, log in enumerate(self._read)}
         for name in logs:
             if (frontier := self.frontiers[name]) == LATEST:
                 continue
             limit = max(EARLIEST, frontier - margin)
-            first, last = int(self.moment.searchsorted(limit)), int(self.moment.searchsorted(limit, "right"))
+            first = int(self.moment.searchsorted(limit))
+            last = int(self.moment.searchsorted(limit, "right"))
             # A coarse clock may give the log's next line the same time as a later event of another log.
             others = (self._log[first:last] != numbers.get(name, -1)) & (self.clock not in LOGICAL)
             count = min(count, 0 if frontier == EARLIEST else first + int(others.argmax()) if others.any() else last)
@@ -240,19 +251,23 @@ class Backlog:
 
     def consistent(self, count: int) -> Bool:
         """Chooses the first rows, except those that happen after a send among the others."""
-        chosen, rows = np.arange(len(self)) < count, self.rows
+        chosen = np.arange(len(self)) < count
+        rows = self.rows
         rows = without_columns(rows, rows.columns.keys() - {"message"})
         chosen[:count] = ~must_wait(where(rows, chosen), where(rows, ~chosen), max(self.horizon, len(self) - count))
         return chosen
 
     def hand_on(self, chosen: Bool, window: Trace) -> None:
         """Removes the rows of a window from their logs, and remembers what later rows need to know of them."""
-        past, in_logs = self.past, np.zeros(len(self), np.bool_)
+        past = self.past
+        in_logs = np.zeros(len(self), np.bool_)
         in_logs[self._order] = chosen
         for log, own in zip(self._read, np.split(in_logs, np.cumsum(list(map(len, self._own)))[:-1]), strict=True):
             log.pieces = [compacted(where(log.rows(), ~own))]
         past.census = Numbering([*([past.census] if past.census else []), Census.of(window)]).total
-        past.sample, past.clock, past.clocks_differ = self.outline.sample, self.clock, self.outline.clocks_differ
+        past.sample = self.outline.sample
+        past.clock = self.clock
+        past.clocks_differ = self.outline.clocks_differ
         if "message" not in self.rows:
             return
         # In a numbered log, `seq` shows what is lost.

@@ -48,8 +48,10 @@ MIN_CALLS = 1000
 """The horizon for clients' events is rounded up to a multiple of this."""
 LISTED = 200
 """How many violations of a check are described in one window."""
-MIN_TRIES, TRIED_ROWS, MAX_CULPRITS = 5, 1_000_000, 5000
-"""A backlog is searched for further culprits this often, or until this many rows have been judged."""
+# A backlog is searched for further culprits this often, or until this many rows have been judged.
+MIN_TRIES = 5
+TRIED_ROWS = 1_000_000
+MAX_CULPRITS = 5000
 BYZANTINE_DOMAINS = ("pbft.", "generals.")
 AHEAD_BUDGET_S = 1.0
 """The budget of a search when judging ahead. The windows and the end have the user's."""
@@ -90,7 +92,10 @@ class Checker:
     """
 
     def __init__(self, progress: Progress, config: Config, room: int, horizon: int) -> None:
-        self.progress, self.config, self.room, self.horizon = progress, config, room, horizon
+        self.progress = progress
+        self.config = config
+        self.room = room
+        self.horizon = horizon
         self.settings = config.settings(*(log.name for log in progress.logs))
         self.required: frozenset[str] = frozenset()
         self.measuring: frozenset[str] = frozenset()
@@ -141,8 +146,11 @@ class Checker:
             freeze(self.progress.logs)
             backlog = self.backlog()
         job = self.plan(backlog)
-        progress, has_caught_up = self.progress, not any(log.has_more for log in self.progress.logs)
-        count, violations, groups = self._size_of_window(backlog), [], list[Group]()
+        progress = self.progress
+        has_caught_up = not any(log.has_more for log in self.progress.logs)
+        count = self._size_of_window(backlog)
+        violations = []
+        groups: list[Group] = []
         if Collected in self._outdated and time.monotonic() >= self._collected_due and (has_caught_up or count):
             started = time.monotonic()
             violations += self.judge_ahead([one for one in progress.groups if isinstance(one, Collected)], backlog, job)
@@ -154,7 +162,8 @@ class Checker:
             groups += [one for one in progress.groups if isinstance(one, Windows) and has_caught_up]
             violations += self.judge_ahead(groups, backlog, job)
             self._outdated.discard(Windows)
-        self.ahead, self.holding_back = backlog.ahead(), backlog.holding_back()
+        self.ahead = backlog.ahead()
+        self.holding_back = backlog.holding_back()
         return violations, bool(count)
 
     def postpone(self) -> None:
@@ -171,7 +180,8 @@ class Checker:
 
     def plan(self, backlog: Backlog) -> Job:
         """Gives each required check a group. Returns the job for a run that goes on, so that no end marker is due."""
-        progress, settings = self.progress, self.settings
+        progress = self.progress
+        settings = self.settings
         outline = replace(backlog.outline, sample=replace(backlog.outline.sample, complete=True), events={})
         sample = Execution(replace(outline.sample, outline=outline), settings.options)
         request = Request.of(settings.check, settings.expect, settings.all, sample)
@@ -244,7 +254,8 @@ class Checker:
     def judge_ahead(self, groups: Sequence[Group], backlog: Backlog, job: Job) -> list[Violation]:
         """Returns the violations in the backlog that are certain already."""
         budget_s = min(job.options.budget_s, AHEAD_BUDGET_S)
-        job, violations = replace(job, options=replace(job.options, budget_s=budget_s)), []
+        job = replace(job, options=replace(job.options, budget_s=budget_s))
+        violations = []
         for group in groups:
             if group.stopped or not (names := [name for name in group.names if name in self.required]):
                 continue
@@ -260,7 +271,8 @@ class Checker:
 
     def _further_culprits(self, windows: WindowsByKey, backlog: Backlog, job: Job) -> list[Violation]:
         """Returns the violations that remain if the responses which have been blamed count as unknown."""
-        progress, violations = self.progress, list[Violation]()
+        progress = self.progress
+        violations: list[Violation] = []
         for _ in range(min(LISTED, max(MIN_TRIES, TRIED_ROWS // max(1, len(backlog))))):
             excused = replace(windows, excused=tuple(progress.culprits), findings={})
             found = self._certain_results(excused, backlog, job).get(LINEARIZABLE, CheckResult()).violations
@@ -337,7 +349,9 @@ def with_open_ends(job: Job, logs: Collection[Log]) -> Job:
     """The job in which the rest of some logs is missing. Only violations that it could not explain are found."""
     if not logs:
         return job
-    outline, sample, names = job.outline, _unended(logs, job.outline.sample), _writers(logs)
+    outline = job.outline
+    sample = _unended(logs, job.outline.sample)
+    names = _writers(logs)
     if clients := next((log for log in logs if may_have_calls(log)), None):
         sample = with_unknown_calls(sample, f"operations in {clients.name} may be still to come")
     return replace(job, outline=replace(outline, sample=sample, missing={**dict.fromkeys(names, 1), **outline.missing}))
@@ -391,7 +405,8 @@ def _confirm(
     found = {(name, *identity(violation)) for name, result in later.items() for violation in result.violations}
     confirmed = [violation for violation in fresh if (violation.check, *identity(violation)) in found]
     for name in dict.fromkeys(violation.check for violation in fresh):
-        own, merged = [violation for violation in fresh if violation.check == name], group.findings[name]
+        own = [violation for violation in fresh if violation.check == name]
+        merged = group.findings[name]
         result = later.get(name, CheckResult(reasons=("",)))
         if len(result.violations) >= LISTED or any(violation.check == name for violation in confirmed):
             continue  # The verdict is the same.
@@ -404,7 +419,8 @@ def _confirm(
 
 
 def _take_back(merged: Merged, violations: Sequence[Violation]) -> None:
-    wrong, sums = set(map(identity, violations)), merged.sums
+    wrong = set(map(identity, violations))
+    sums = merged.sums
     kept = [pair for pair in zip(merged.moments, sums.violations, strict=True) if identity(pair[1]) not in wrong]
     total = max(len(kept), sums.violations_total - len(wrong)) if kept else 0
     merged.moments = [moment for moment, _ in kept]

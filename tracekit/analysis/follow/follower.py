@@ -35,8 +35,9 @@ MIN_OVERLAPPED = 1 << 20
 """After a round with this many bytes, the next is read in a thread."""
 GRACE_S = 2.0
 """After a request to stop, logs that have more lines are read for this long."""
-SAVE_S, SAVE_REST = 1.0, 50
-"""Two saves are this many seconds apart, unless something was printed, and this many times as long as one takes."""
+# Two saves are this many seconds apart, unless something was printed, and this many times as long as one takes.
+SAVE_S = 1.0
+SAVE_REST = 50
 RELEASE_S = 3.0
 """A follower that keeps up gives freed memory back this often. It would otherwise stay as large as its worst burst."""
 MAX_PRINTED = 100_000
@@ -96,9 +97,13 @@ class Follower:
     """Follows the logs of one run. inputs: one for each of the checker's logs."""
 
     def __init__(self, inputs: Sequence[Input], checker: Checker, display: Display, state: StateFile | None) -> None:
-        self.checker, self.display, self.state, self.logs = checker, display, state, checker.progress.logs
+        self.checker = checker
+        self.display = display
+        self.state = state
+        self.logs = checker.progress.logs
         self.inputs = {log.name: one for log, one in zip(self.logs, inputs, strict=True)}
-        self._started, self._stopped = time.monotonic(), float("inf")
+        self._started = time.monotonic()
+        self._stopped = float("inf")
         self._judge_due = self._release_due = self._may_save = self._save_due = 0.0
         self._is_saved = False
         self._told: set[str] = set()
@@ -135,10 +140,12 @@ class Follower:
             return self._read()
 
     def _read(self) -> _Round:
-        started, names = time.monotonic(), [name for name in self.inputs if name not in self.checker.ahead]
+        started = time.monotonic()
+        names = [name for name in self.inputs if name not in self.checker.ahead]
         if not any(log.has_more and log.name in names for log in self.logs):
             names = list(self.inputs)
-        left, arrivals = min(MAX_READ, self.checker.room // TEXT_FACTOR), {}
+        left = min(MAX_READ, self.checker.room // TEXT_FACTOR)
+        arrivals = {}
         names.sort(key=[log.name for log in self.logs if log.has_more].__contains__)
         for done, name in enumerate(names):  # What a short log leaves of its share goes to the others.
             arrivals[name] = self.inputs[name].read(max(1, left // (len(names) - done)))

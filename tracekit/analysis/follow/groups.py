@@ -48,7 +48,8 @@ class Collected:
             return []
         new = compacted(self._choose(piece, job))
         self.pieces.append(new)
-        self.needed_bytes, self.largest = self.needed_bytes + analysis_bytes(new), self.largest + len(new)
+        self.needed_bytes = self.needed_bytes + analysis_bytes(new)
+        self.largest = self.largest + len(new)
         if self.needed_bytes > self.max_bytes:
             why = (
                 f"this check cannot be split into time windows, and its {self.largest:,} events need more than "
@@ -63,7 +64,8 @@ class Collected:
 
     def stop(self, reason: Statement, *steps: str) -> None:
         """Gives up."""
-        self.stopped, self.pieces = True, []
+        self.stopped = True
+        self.pieces = []
         for name in self.names:
             self.findings.setdefault(name, Merged()).doubt(reason, *steps)
 

@@ -70,8 +70,12 @@ class Input:
         position: Mapping[str, Any] | None = None,
         max_text: float = float("inf"),
     ) -> None:
-        self.path, self.source, self.formats, self.max_text = path, source, formats, max_text
-        self.heard, state = time.monotonic(), position and position["reader"]
+        self.path = path
+        self.source = source
+        self.formats = formats
+        self.max_text = max_text
+        self.heard = time.monotonic()
+        state = position and position["reader"]
         self._reader: LogReader | Rereader = (
             Rereader(path, formats, max_text, state) if state and "kept" in state else LogReader(path, formats, state)
         )
@@ -95,9 +99,11 @@ class Input:
             return self._arrival(None, Chunk(is_closed=True))
         chunk = self.source.read(size)
         if chunk.data:
-            self.heard, self._has_grown = time.monotonic(), self._has_caught_up
+            self.heard = time.monotonic()
+            self._has_grown = self._has_caught_up
         self._has_caught_up |= not chunk.has_more
-        data, self._unread = self._unread + chunk.data, b""
+        data = self._unread + chunk.data
+        self._unread = b""
         if data.startswith(MAGIC) and isinstance(self._reader, LogReader) and not self._reader.consumed:
             hint = "remove --follow, or record JSON Lines"
             raise TracekitError("TK346", "Parquet cannot be read while it grows", at=str(self.path), help=hint)
@@ -160,7 +166,9 @@ class Input:
         return True
 
     def _arrival(self, rows: Trace | None, chunk: Chunk) -> Arrival:
-        reader, position, lost = self._reader, None, chunk.lost
+        reader = self._reader
+        position = None
+        lost = chunk.lost
         is_reread = isinstance(reader, Rereader)
         has_moved = rows is not None or bool(chunk.file or (chunk.data and not is_reread))  # Its state is all its text.
         if isinstance(self.source, Tail) and (has_moved or not self._has_position):
@@ -173,7 +181,8 @@ class Input:
         if isinstance(reader, Rereader) and reader.is_full:
             lost = f"{self.path} can only be read as a whole, which no longer fits in --max-memory"
         summary = None if rows is None else Piece.of(replace(rows, fragment=None))
-        has_ended, calls_at_end = chunk.is_closed or is_marked, reader.logs_calls_at_end
+        has_ended = chunk.is_closed or is_marked
+        calls_at_end = reader.logs_calls_at_end
         return Arrival(
             len(chunk.data), rows, summary, position, chunk.has_more, has_ended, lost, calls_at_end, is_reread,
             chunk.is_loss_earlier,

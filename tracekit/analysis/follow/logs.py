@@ -86,7 +86,8 @@ class Log:
     def add(self, arrival: Arrival) -> None:
         """Takes what has been read."""
         self.position = arrival.position or self.position
-        self.has_more, self.has_ended = arrival.has_more, arrival.has_ended
+        self.has_more = arrival.has_more
+        self.has_ended = arrival.has_ended
         self.logs_calls_at_end = arrival.logs_calls_at_end
         if arrival.is_reread:
             self._replace_rows(arrival)
@@ -99,14 +100,17 @@ class Log:
     def _replace_rows(self, arrival: Arrival) -> None:
         self.lost = self.lost or arrival.lost
         if arrival.rows is not None and not self.is_frozen:
-            self.is_reread, self.summary = True, arrival.summary
-            self.events, self.pieces = len(arrival.rows), [arrival.rows]
+            self.is_reread = True
+            self.summary = arrival.summary
+            self.events = len(arrival.rows)
+            self.pieces = [arrival.rows]
         self.logs_calls_at_end = self.has_calls
 
     def _add_rows(self, rows: Trace, piece: Piece) -> None:
         if len(rows):
             self.lost = self.lost or ("" if not self.maybe_lost or self._goes_on_with(rows) else self.maybe_lost)
-            self.maybe_lost, self.is_left_behind = "", False
+            self.maybe_lost = ""
+            self.is_left_behind = False
         self.events += len(rows)
         self.pieces.append(rows)
         if self.summary is not None:
@@ -170,9 +174,12 @@ def freeze(logs: Sequence[Log]) -> None:
     joined = {log.name: log for log in with_servers_joined(logs)}
     for log in filter(lambda log: log.is_reread, logs):
         own = joined.get(log.name, Log(log.name))
-        log.events, log.pieces, log.summary = own.events, own.pieces, own.summary
+        log.events = own.events
+        log.pieces = own.pieces
+        log.summary = own.summary
         log.lost = log.lost or f"{log.name} can only be read as a whole, which no longer fits in --max-memory"
-        log.is_reread, log.is_frozen = False, True
+        log.is_reread = False
+        log.is_frozen = True
 
 
 def sample_of_run(logs: Sequence[Log], config: Config) -> Trace:

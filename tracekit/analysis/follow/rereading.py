@@ -28,15 +28,18 @@ class Rereader:
     is_full: whether it has turned bytes away for that reason.
     """
 
-    ended, held_back = False, b""
+    ended = False
+    held_back = b""
     logs_calls_at_end = True  # It may, for all that is known of the format.
 
     def __init__(
         self, path: Path, formats: Sequence[str], max_bytes: float, state: Mapping[str, Any] | None = None
     ) -> None:
-        self.max_bytes, self.is_full = max_bytes, bool(state and state["is_full"])
+        self.max_bytes = max_bytes
+        self.is_full = bool(state and state["is_full"])
         self._lines = KeptLines.restored(path, formats, state["kept"]) if state else KeptLines(path, formats)
-        self._is_outdated, self._due = True, 0.0
+        self._is_outdated = True
+        self._due = 0.0
 
     def state(self) -> dict[str, Any]:
         """Returns plain JSON from which another can carry on."""
@@ -67,7 +70,8 @@ class Rereader:
         self.add(data)
         if not last and not (self._is_outdated and time.monotonic() >= self._due):
             return None
-        started, self._is_outdated = time.monotonic(), False
+        started = time.monotonic()
+        self._is_outdated = False
         try:
             return self._only(self._lines.read(is_last=last))
         except TracekitError as error:

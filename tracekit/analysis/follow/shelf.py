@@ -40,8 +40,10 @@ class WindowsByKey(Windows):
         if self.kept is not None and self.shelf:
             self.kept = stack([*self._take_keys_of(piece), self.kept])
         if self.excused:
-            piece, self.kept = _excuse(piece, self.excused), self.kept and _excuse(self.kept, self.excused)
-        has_forgotten, violations = self.forgot, super().feed(piece, job, final)
+            piece = _excuse(piece, self.excused)
+            self.kept = self.kept and _excuse(self.kept, self.excused)
+        has_forgotten = self.forgot
+        violations = super().feed(piece, job, final)
         if has_forgotten and violations:
             for merged in self.findings.values():
                 reworded = (
@@ -51,7 +53,8 @@ class WindowsByKey(Windows):
                 merged.sums = replace(merged.sums, violations=tuple(reworded))
             violations = list(map(_reword, violations))
         if self.kept is not None and "key" in self.kept and (idle := self._idle(self.kept)).any():
-            self.shelf, self.kept = [*self.shelf, compacted(where(self.kept, idle))], where(self.kept, ~idle)
+            self.shelf = [*self.shelf, compacted(where(self.kept, idle))]
+            self.kept = where(self.kept, ~idle)
             while len(self.shelf) > 1 and len(self.shelf[-2]) <= 2 * len(self.shelf[-1]):
                 self.shelf[-2:] = [compacted(stack(self.shelf[-2:]))]
         if (rows := sum(map(len, self.shelf))) > CHEAPER * self.max_kept:
@@ -63,7 +66,9 @@ class WindowsByKey(Windows):
         return violations
 
     def _take_keys_of(self, piece: Trace) -> list[Trace]:
-        wanted, taken, left = unique(labels_of(piece, "key")[self.cut.rows(piece)]), [], []
+        wanted = unique(labels_of(piece, "key")[self.cut.rows(piece)])
+        taken = []
+        left = []
         for rows in self.shelf:
             labels = labels_of(conform(rows, piece, ["key"]), "key")  # Numbers become strings if a later key is one.
             chosen = isin(labels, wanted[wanted >= 0])
@@ -78,9 +83,12 @@ class WindowsByKey(Windows):
     def _idle(self, kept: Trace) -> Bool:
         """The rows of the keys whose operations are all old, answered and unmistakable."""
         invoke, completion, doubtful, _ = pair_calls(kept, ProgramOrder.of(kept))
-        labels, state, idle = labels_of(kept, "key"), kept.get(STATE), np.zeros(len(kept), np.bool_)
+        labels = labels_of(kept, "key")
+        state = kept.get(STATE)
+        idle = np.zeros(len(kept), np.bool_)
         assert state is not None, "windows mark the rows that they keep"
-        start, end = np.where(invoke >= 0, invoke, completion), np.where(completion >= 0, completion, invoke)
+        start = np.where(invoke >= 0, invoke, completion)
+        end = np.where(completion >= 0, completion, invoke)
         key = np.where(labels[start] >= 0, labels[start], labels[end])
         is_busy = (start == end) | doubtful | (key < 0) | ((labels[end] >= 0) & (labels[end] != key))
         is_busy |= (np.maximum(start, end) >= len(kept) - max(1, self.horizon)) | (state.values[end] == OPEN)

@@ -59,7 +59,8 @@ class Tail:
 
     def __init__(self, path: Path, state: Mapping[str, Any] | None = None) -> None:
         state = state or {"offset": 0, "mark": "", "inode": 0, "modified": time.time_ns(), "lost": ""}
-        self.path, self._mark = path, str(state["mark"]).encode("latin-1")
+        self.path = path
+        self._mark = str(state["mark"]).encode("latin-1")
         self._offset: int = state["offset"]
         self._inode: int = state["inode"]
         self._modified: int = state["modified"]
@@ -127,7 +128,9 @@ class Tail:
 
     def _read(self, size: int) -> Chunk:
         if self._file is None and not self.find_position():
-            self._lost, self._mark, self._offset = f"the rest of {self.path} was gone after the restart", b"", 0
+            self._lost = f"the rest of {self.path} was gone after the restart"
+            self._mark = b""
+            self._offset = 0
         if lost := self._written_late():
             return Chunk(has_more=True, lost=lost, is_loss_earlier=True)
         following = self._open_following()  # A writer that has begun the next file is done with this one.
@@ -144,7 +147,8 @@ class Tail:
             self._file.close()
             self._file = self._find_copy(Neighbors(self.path))[1]
             if self._file is None:
-                self._mark, self._offset = b"", 0
+                self._mark = b""
+                self._offset = 0
             return Chunk(has_more=True)
         if data and not self._mark and (lost := self._copied_unread()):
             return Chunk(has_more=True, lost=lost)
@@ -154,10 +158,12 @@ class Tail:
     def _advance(self, data: bytes) -> bytes:
         assert self._file is not None
         is_start = not self._mark.strip(b"\0")
-        self._offset, self._mark = self._offset + len(data), (self._mark + data[-MARK:])[-MARK:]
+        self._offset = self._offset + len(data)
+        self._mark = (self._mark + data[-MARK:])[-MARK:]
         # A decompressed copy has a new time. It has no name, except on Windows, where it is wrapped.
         if (own := os.fstat(self._file.fileno())).st_nlink and isinstance(self._file, io.FileIO):
-            self._modified, self._inode = own.st_mtime_ns, own.st_ino
+            self._modified = own.st_mtime_ns
+            self._inode = own.st_ino
         return data.lstrip(b"\0") if is_start else data  # The hole may have appeared since it was measured.
 
     def _switch(self, path: Path, file: IO[bytes], neighbors: Neighbors) -> Chunk:
@@ -172,7 +178,10 @@ class Tail:
             self._left[0].close()
         self._left = None if self._file is None else (self._file, self._offset)
         own = os.fstat(file.fileno())
-        self._file, self._offset, self._mark, self._inode = file, 0, b"", own.st_ino
+        self._file = file
+        self._offset = 0
+        self._mark = b""
+        self._inode = own.st_ino
         return Chunk(has_more=True, file=path, lost=lost)
 
     def _note_older(self, neighbors: Neighbors) -> None:
@@ -324,7 +333,9 @@ class Feed:
     exists = True
 
     def __init__(self, limit: float = float("inf")) -> None:
-        self._limit, self._buffer, self._is_closed = limit, bytearray(), False
+        self._limit = limit
+        self._buffer = bytearray()
+        self._is_closed = False
         self._changed = threading.Condition()
         self._has_begun = False
 
@@ -363,7 +374,8 @@ class Feed:
     def read(self, size: int) -> Chunk:
         """Returns at most `size` new bytes."""
         with self._changed:
-            is_closed, is_full = self._is_closed, len(self._buffer) >= self._limit
+            is_closed = self._is_closed
+            is_full = len(self._buffer) >= self._limit
             data = bytes(memoryview(self._buffer)[:size])
             del self._buffer[:size]
             self._changed.notify()

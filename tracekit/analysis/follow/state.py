@@ -41,7 +41,9 @@ class StateFile:
     """
 
     def __init__(self, path: Path, task: Task) -> None:
-        self.path, self.task, self._lock_path = path, task, path.with_name(f"{path.name}.lock")
+        self.path = path
+        self.task = task
+        self._lock_path = path.with_name(f"{path.name}.lock")
         try:
             self._lock = os.open(self._lock_path, os.O_RDWR | os.O_CREAT, 0o600)
         except OSError as error:

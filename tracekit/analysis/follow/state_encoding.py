@@ -129,7 +129,8 @@ def _as_stream(rows: Trace) -> pa.Buffer:
 
 
 def _from_stream(data: memoryview, metadata: Mapping[str, Any]) -> Trace:
-    table, nothing = pa.ipc.open_stream(bytes(data)).read_all(), np.empty(0, np.int64)
+    table = pa.ipc.open_stream(bytes(data)).read_all()
+    nothing = np.empty(0, np.int64)
     like = Trace(process=nothing.astype(np.int32), seq=nothing, kind=nothing.astype(np.int8), **metadata)
     rows = from_tables([table.drop_columns("tracekit.kept")], like)
     return replace(rows, kept=np.array(table["tracekit.kept"], np.int64))

@@ -34,7 +34,8 @@ def final_result(checker: Checker, is_cut_short: bool) -> RunResult:
 
     is_cut_short: whether the run goes on beyond what has been read.
     """
-    progress, logs = checker.progress, checker.progress.logs
+    progress = checker.progress
+    logs = checker.progress.logs
     for log in logs:
         log.lost = log.lost or log.maybe_lost
     require_templates(logs, checker.config)
@@ -79,7 +80,9 @@ def _analyze_whole(checker: Checker, is_cut_short: bool) -> RunResult:
 
 
 def _finish_windows(checker: Checker, backlog: Backlog, job: Job, is_cut_short: bool) -> RunResult:
-    settings, groups, logs = checker.settings, checker.progress.groups, checker.progress.logs
+    settings = checker.settings
+    groups = checker.progress.groups
+    logs = checker.progress.logs
     outline = replace(backlog.outline, sample=_as_it_stands(backlog.outline.sample, logs, is_cut_short))
     job = with_open_ends(replace(job, outline=outline), [log for log in logs if log.has_more])
     for group in groups:

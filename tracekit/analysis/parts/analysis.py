@@ -86,11 +86,10 @@ def _with_part_to_draw(result: RunResult, schedule: Schedule) -> RunResult:
         schedule.shown[check.check] for check in result.required if check.violations and check.check in schedule.shown
     ]
     if blocks:
-        part, which = (
-            schedule.place.scratch.read(blocks[:1], outline.sample),
-            "the part of the run that has the first violation",
-        )
+        part = schedule.place.scratch.read(blocks[:1], outline.sample)
+        which = "the part of the run that has the first violation"
     else:
-        part, which = next(schedule.run.sources[0].pieces(outline, outline.sample.columns)), "the start of the run"
+        part = next(schedule.run.sources[0].pieces(outline, outline.sample.columns))
+        which = "the start of the run"
     note = f"the report shows only {which} ({len(part):,} of {result.trace.events:,} events)"
     return replace(result, execution=Execution(part, schedule.job.options), notes=(*result.notes, note))

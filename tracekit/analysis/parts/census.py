@@ -25,8 +25,9 @@ from tracekit.trace.trace import SetAsides, Trace
 
 PIECE = "tracekit.piece"
 """The column that says which piece a row of a sample is from."""
-PIECE_SAMPLE, RUN_SAMPLE = 256, 8192
-"""How many evenly spread rows are taken from a piece, and kept of a run."""
+# How many evenly spread rows are taken from a piece, and kept of a run.
+PIECE_SAMPLE = 256
+RUN_SAMPLE = 8192
 NO_OVERLAP = -(2**62)
 
 
@@ -59,8 +60,10 @@ class Census:
         """Counts a piece. O(n)."""
         order = ProgramOrder.of(piece)
         events = np.diff(order.starts)
-        codes, seq = np.flatnonzero(events), piece.seq[order.rows]
-        starts, ends = order.starts[codes], order.starts[codes + 1]
+        codes = np.flatnonzero(events)
+        seq = piece.seq[order.rows]
+        starts = order.starts[codes]
+        ends = order.starts[codes + 1]
         calls = order.rows[client_rows(piece)[order.rows]]
         return cls(
             tuple(piece.processes[code] for code in codes), events[codes], seq[starts], seq[ends - 1],
@@ -83,7 +86,9 @@ def client_overlap(trace: Trace, earlier: Int64, later: Int64) -> dict[str, int]
     """
     begins = (trace.kind[later] == Kind.INVOKE) & (trace.process[earlier] == trace.process[later])
     pairs = np.flatnonzero(begins & (trace.kind[earlier] != Kind.INFO))
-    earlier, later, overlap = earlier[pairs], later[pairs], {}
+    earlier = earlier[pairs]
+    later = later[pairs]
+    overlap = {}
     still_open = 0 if (trace.kind[earlier] == Kind.INVOKE).any() else NO_OVERLAP
     for name in CLOCKS[:-1]:
         if (clock := trace.get(name)) is not None and clock.texts is None:
@@ -119,9 +124,12 @@ def untriable(inferred: Iterable[str]) -> tuple[str, ...]:
 
 def count_on(pieces: Sequence[Piece]) -> tuple[list[Piece], list[Int64]]:
     """Continues a `seq` that was counted from 0 in each piece. Also returns the offsets, like `Census.events`."""
-    seen, counted, all_offsets = Counter[str](), [], []
+    seen = Counter[str]()
+    counted = []
+    all_offsets = []
     for piece in pieces:
-        census, sample = piece.census, piece.sample
+        census = piece.census
+        sample = piece.sample
         offsets = np.array([seen[name] for name in census.processes], np.int64)
         sample = replace(sample, seq=sample.seq + by_row(sample, census.processes, offsets))
         seen.update(dict(zip(census.processes, census.events.tolist(), strict=True)))
@@ -152,7 +160,8 @@ def sample_of_log(pieces: Sequence[Piece]) -> tuple[Trace, dict[str, int]]:
 
     def across_pieces(rows: Int64) -> tuple[Int64, Int64]:
         rows = rows[order_by(sample.process[rows])]
-        earlier, later = rows[:-1], rows[1:]
+        earlier = rows[:-1]
+        later = rows[1:]
         crosses = (sample.process[earlier] == sample.process[later]) & number.differs(earlier, later)
         return earlier[crosses], later[crosses]
 
@@ -183,7 +192,8 @@ def with_metadata_of_all(sample: Trace, pieces: Sequence[Trace], source: str, ea
 
     earlier: what was skipped before the table was written, which every piece repeats.
     """
-    first, known = pieces[0], len(earlier.first)
+    first = pieces[0]
+    known = len(earlier.first)
     own = (
         SetAsides(dict(Counter(piece.set_aside.counts) - Counter(earlier.counts)), piece.set_aside.first[known:])
         for piece in pieces

@@ -23,14 +23,16 @@ from tracekit.trace.memory import BASE, MINIMUM, keep_freed, set_limit
 
 R = TypeVar("R")
 
-CONNECT_S, WORKERS_S = 10.0, 60.0
-"""How long to wait for the scheduler, and for a worker if there is none."""
+# How long to wait for the scheduler, and for a worker if there is none.
+CONNECT_S = 10.0
+WORKERS_S = 60.0
 TASKS_PER_WORKER = 4
 """How many tasks are submitted ahead."""
 USABLE = 0.7
 """The share of its memory limit at which Dask begins to hold a worker back."""
-CLIENT, WORKER = 250_000_000, 80_000_000
-"""The memory of the client with its scheduler, and what Dask adds to each worker."""
+# The memory of the client with its scheduler, and what Dask adds to each worker.
+CLIENT = 250_000_000
+WORKER = 80_000_000
 
 
 @immutable
@@ -66,7 +68,9 @@ class Cluster:
 
     def _wait(self, future: Any) -> Any:
         """Dask would wait for ever if all workers are gone."""
-        staffed, fetching = time.monotonic(), Task(future.result)  # Dask's own timeout would cancel the transfer.
+        # Dask's own timeout would cancel the transfer.
+        staffed = time.monotonic()
+        fetching = Task(future.result)
         while not fetching.wait(1):
             if self.client.status != "running":
                 raise OSError("the connection to the scheduler was lost")
@@ -122,7 +126,8 @@ def dask_engine(name: str, memory: int, is_asked: bool) -> Iterator[Cluster]:
     ------
     TracekitError: TK116 if Dask is not installed, or if the cluster cannot be used.
     """
-    at, address = f"--engine {name}", name.partition(":")[2]
+    at = f"--engine {name}"
+    address = name.partition(":")[2]
     try:
         from distributed import Client
     except ImportError:

@@ -23,8 +23,10 @@ from tracekit.execution import Execution
 from tracekit.trace.columns import Column
 from tracekit.trace.trace import Trace
 
-SHARED, UNREAD, LATER = -1, -2, -3
-"""In place of a label: the row goes into every part; into none; or its label depends on rows of other pieces."""
+# In place of a label: the row goes into every part; into none; or its label depends on rows of other pieces.
+SHARED = -1
+UNREAD = -2
+LATER = -3
 
 
 def all_rows(trace: Trace) -> Bool:
@@ -241,7 +243,8 @@ def _one_of_each(chosen: Bool, groups: tuple[NDArray[Any], ...], direction: slic
     columns = [codes if len(rows) == len(chosen) else codes[rows] for codes in groups]
     group = columns[0] if len(columns) == 1 and columns[0].min(initial=0) >= 0 else combine_codes(*columns)
     group = group if group.max(initial=0) <= 4 * len(rows) else factorize(group)[1]
-    row_of, found = np.full(int(group.max(initial=-1)) + 1, -1), np.zeros(len(chosen), np.bool_)
+    row_of = np.full(int(group.max(initial=-1)) + 1, -1)
+    found = np.zeros(len(chosen), np.bool_)
     row_of[group[direction]] = rows[direction]  # Of several assignments to a cell, the last one stays.
     found[row_of[row_of >= 0]] = True
     return found

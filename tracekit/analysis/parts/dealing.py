@@ -39,7 +39,8 @@ class Deal:
         """Adds the rows of later pieces."""
         for bucket, blocks in other.buckets.items():
             self.buckets.setdefault(bucket, []).extend(blocks)
-        self.doubts, self.excuses = self.doubts or other.doubts, self.excuses or other.excuses
+        self.doubts = self.doubts or other.doubts
+        self.excuses = self.excuses or other.excuses
 
     @property
     def blocks(self) -> list[Block]:

@@ -21,11 +21,14 @@ from tracekit.trace.trace import Trace
 
 PER_EVENT = 110
 """The bytes that the checks derive from an event."""
-PER_VALUE, PER_CLOCK_ENTRY, PER_STEP = 14, 6, 100
-"""The bytes for a value, for an entry of a vector clock, and for a step of a transaction."""
+# The bytes for a value, for an entry of a vector clock, and for a step of a transaction.
+PER_VALUE = 14
+PER_CLOCK_ENTRY = 6
+PER_STEP = 100
 PER_ABSENT_VALUE = 2
-COMPRESSION, TEXT_EXTRA = 15, 5
-"""How many times larger than its file a compressed text may be, and how many times its size reading it may take."""
+# How many times larger than its file a compressed text may be, and how many times its size reading it may take.
+COMPRESSION = 15
+TEXT_EXTRA = 5
 TEXT_FACTOR = 25
 """A piece of text needs room for this many times its size, until it has been checked."""
 TINY = 2000
@@ -87,7 +90,8 @@ def _table_bytes(file: Path) -> FileBytes:
     values = 0.0
     for group in map(meta.row_group, range(meta.num_row_groups)):
         for chunk in map(group.column, range(meta.num_columns)):
-            name, stats = chunk.path_in_schema.partition(".list.")[0], chunk.statistics
+            name = chunk.path_in_schema.partition(".list.")[0]
+            stats = chunk.statistics
             present = chunk.num_values - (stats.null_count if stats is not None and stats.has_null_count else 0)
             values += {"vclock": PER_CLOCK_ENTRY, "txn": PER_STEP / 3}.get(name, PER_VALUE) * present
             values += 3 * chunk.total_uncompressed_size if chunk.physical_type == "BYTE_ARRAY" else 0

@@ -26,7 +26,8 @@ def number_ids(ids: Column, rows: Int64) -> Int64:
 
 def are_in_ranges(numbers: Int64, ranges: Int64) -> Bool:
     """Which numbers lie in one of the ranges. ranges: the first and last number of each, in ascending order."""
-    firsts, lasts = ranges[::2], ranges[1::2]
+    firsts = ranges[::2]
+    lasts = ranges[1::2]
     return np.searchsorted(firsts, numbers, side="right") > np.searchsorted(lasts, numbers, side="left")
 
 

@@ -55,7 +55,8 @@ def judge(execution: Execution, job: Job, names: Sequence[str]) -> dict[str, Che
 
     A check runs even if the part has none of its events, because their absence may break a rule.
     """
-    checks, share = _find_checks(names, job.options), len(execution.trace) / max(job.events, len(execution.trace), 1)
+    checks = _find_checks(names, job.options)
+    share = len(execution.trace) / max(job.events, len(execution.trace), 1)
 
     def run(other: Execution, only: Collection[str] | None) -> list[CheckResult]:
         chosen = {name: check for name, check in checks.items() if only is None or name in only}

@@ -53,8 +53,9 @@ from tracekit.trace.memory import BASE, too_large
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.trace import Trace
 
-PIECE_ROWS, PIECE_BYTES = 1 << 19, 1 << 25
-"""The largest piece of a table, and of a text. Larger ones are no faster."""
+# The largest piece of a table, and of a text. Larger ones are no faster.
+PIECE_ROWS = 1 << 19
+PIECE_BYTES = 1 << 25
 PIECES_IN_MEMORY = 8
 """A task must have room for the analysis of this many pieces."""
 
@@ -100,7 +101,8 @@ class LargeInput:
 
     def read(self, files: Files, config: Config, read: Reader, **more: Any) -> Inputs:
         """Does what `read_runs` does, but returns samples in place of the runs that can be read in pieces."""
-        self._files, self._config = files, config
+        self._files = files
+        self._config = config
         formats = formats_by_file(files.paths, config)
         self._survey([(file, _stated(formats[name])) for name, file in files.paths.items()])
         inputs = read_runs(files, config, partial(self._read_sample, read), **more)
@@ -130,7 +132,8 @@ class LargeInput:
 
     def _tasks(self, file: Path, formats: Sequence[str]) -> list[Task]:
         if self.place.engine.workers:
-            file, formats = file.absolute(), [*map(_absolute, formats)]
+            file = file.absolute()
+            formats = [*map(_absolute, formats)]
         parts = files_of(file)
         if parts and not head_of(parts[0]).startswith(MAGIC):
             progress = None if self.place.engine.workers else self._progress_in(file)
@@ -169,7 +172,8 @@ class LargeInput:
             return [with_columns(sample, **{LOG: Column(np.full(len(log.sample), len(self.logs) - 1))})]
         if log.kind is not ErrorKind.NOT_IN_PIECES:
             raise log
-        needed, memory = sum(file_bytes(one, 0).loaded for one in files_of(file) or [file]), self.place.engine.memory
+        needed = sum(file_bytes(one, 0).loaded for one in files_of(file) or [file])
+        memory = self.place.engine.memory
         with suppress(MemoryError):
             if file.is_file() and (traces := read_sifted(file, formats, self._piece_bytes, self._progress_in(file))):
                 return traces

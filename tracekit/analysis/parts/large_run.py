@@ -48,11 +48,13 @@ class Source:
 
     def pieces(self, outline: Outline, columns: Collection[str]) -> Iterator[Trace]:
         """Yields the pieces with the run's processes, types and numbers."""
-        stretch, names = self.stretch, [name for name in outline.sample.columns if name in columns]
+        stretch = self.stretch
+        names = [name for name in outline.sample.columns if name in columns]
         for number, piece in enumerate(stretch.split.pieces(None if stretch.has_repeats else names)):
             assert piece.kept is not None, "splits number their rows"
             if number >= len(stretch.censuses) or len(piece) != stretch.censuses[number].events.sum():
-                at, hint = piece.path or outline.sample.path, "analyze a copy of it, or use --follow"
+                at = piece.path or outline.sample.path
+                hint = "analyze a copy of it, or use --follow"
                 raise TracekitError("TK101", "the file changed while it was being read", at=at, help=hint)
             processes = stretch.censuses[number].processes
             piece = replace(piece, kept=piece.kept + self.first_row) if self.first_row else piece
@@ -104,7 +106,9 @@ class LargeRun:
         outline = outline_of(sample, numbering, concatenated, largest([log.overlap for log in logs]))
         names = [Path(log.sample.path or "").name for log in logs]
         meanings = find_meanings([log.sample for log in logs], sample)
-        sources, first_row, positions = [], 0, iter(numbering.positions)
+        sources = []
+        first_row = 0
+        positions = iter(numbering.positions)
         for log, name in zip(logs, names, strict=True):
             for stretch in log.stretches:
                 own = [next(positions) for _ in stretch.censuses] if numbering.positions else None
@@ -140,16 +144,20 @@ class Numbering:
     """
 
     def __init__(self, censuses: Sequence[Census]) -> None:
-        self.events, squares = Counter[str](), Counter[str]()
-        first, last = dict[str, int](), dict[str, int]()
-        self.in_order, positions = all(census.in_order for census in censuses), []
+        self.events = Counter[str]()
+        squares = Counter[str]()
+        first: dict[str, int] = {}
+        last: dict[str, int] = {}
+        self.in_order = all(census.in_order for census in censuses)
+        positions = []
         for census in censuses:
             positions.append(np.array([self.events[name] for name in census.processes], np.int64))
             numbers = (array.tolist() for array in (census.events, census.first, census.last, census.checksum))
             for name, events, low, high, checksum in zip(census.processes, *numbers, strict=True):
                 self.in_order &= low > last.get(name, -1) or name == NEMESIS
                 self.events[name] += events
-                first[name], last[name] = min(low, first.get(name, low)), max(high, last.get(name, high))
+                first[name] = min(low, first.get(name, low))
+                last[name] = max(high, last.get(name, high))
                 squares[name] += checksum
         counts = {name: events for name, events in self.events.items() if name != NEMESIS}
         start = 1 if min(first.values(), default=0) == 1 else 0

@@ -66,7 +66,8 @@ class Merged:
 
     def add(self, other: Merged, listed_at_most: int) -> list[Violation]:
         """Adds the findings of more parts. Returns their violations that were not known yet."""
-        old, new = self.sums, other.sums
+        old = self.sums
+        new = other.sums
         known = set(map(identity, old.violations))
         fresh = [pair for pair in zip(other.moments, new.violations, strict=True) if identity(pair[1]) not in known]
         # Each part lists root causes first, and merging keeps that order.
@@ -93,11 +94,9 @@ class Merged:
         for code, choices in other.assumed.items():
             distinct = {tuple(map(_choice, one)): one for one in (*self.assumed.get(code, ()), *choices)}
             self.assumed[code] = list(distinct.values())[:2]
-        self.held, self.skipped, self.parts = (
-            self.held or other.held,
-            self.skipped or other.skipped,
-            self.parts + other.parts,
-        )
+        self.held = self.held or other.held
+        self.skipped = self.skipped or other.skipped
+        self.parts = self.parts + other.parts
         self.stands |= other.stands
         return [violation for _, violation in fresh]
 
@@ -109,10 +108,8 @@ class Merged:
     def excuse(self, reason: Statement) -> None:
         """Turns the violations into suspects, because something may explain them."""
         if violations := self.sums.violations:
-            self.sums, self.moments = (
-                replace(self.sums, violations=(), violations_total=0, suspected=violations[:1]),
-                [],
-            )
+            self.sums = replace(self.sums, violations=(), violations_total=0, suspected=violations[:1])
+            self.moments = []
             self.doubt(reason.reworded(f"But {reason}, which may explain it.").after_finding(violations[0].summary))
 
     def result(self) -> CheckResult:

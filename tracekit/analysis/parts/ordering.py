@@ -63,14 +63,16 @@ def moments(trace: Trace, times: Int64, highest: Int64) -> Int64:
 
 def in_time(run: LargeRun, columns: Collection[str], rows: int, horizon: int, scratch: Scratch) -> Iterator[Trace]:
     """Yields the run piece by piece. Unless it is nearly in the order of time, it is first sorted through scratch."""
-    sample, clock = run.outline.sample, best_clock(run.outline.sample)
+    sample = run.outline.sample
+    clock = best_clock(run.outline.sample)
     if clock is None or (run.in_program_order and _is_nearly_sorted(run, clock, horizon)):
         yield from (piece for source in run.sources for piece in source.pieces(run.outline, columns))
         return
     times = readings(sample, clock)
     order = order_by(times)
     bounds = times[order][np.searchsorted(np.cumsum(run.weights[order]), np.arange(rows, run.events, rows))]
-    deal, highest = Deal(), np.full(len(sample.processes), EARLIEST)
+    deal = Deal()
+    highest = np.full(len(sample.processes), EARLIEST)
     for piece in (piece for source in run.sources for piece in source.pieces(run.outline, [*columns, clock])):
         moment = readings(piece, clock)
         moment = moments(piece, moment, highest) if run.in_program_order else moment
@@ -100,7 +102,8 @@ def consistent_pieces(pieces: Iterator[Trace], horizon: int) -> Iterator[tuple[T
     pieces = (piece for piece in pieces if len(piece))
     following = next(pieces, None)
     while following is not None:
-        piece, following = stack([*held, following]), next(pieces, None)
+        piece = stack([*held, following])
+        following = next(pieces, None)
         waits = np.zeros(len(piece), np.bool_) if following is None else must_wait(piece, following, horizon)
         held = [compacted(where(piece, waits))] if waits.any() else []
         yield where(piece, ~waits), following is None
@@ -108,7 +111,9 @@ def consistent_pieces(pieces: Iterator[Trace], horizon: int) -> Iterator[tuple[T
 
 def must_wait(rows: Trace, following: Trace, horizon: int) -> Bool:
     """The rows that happen after a send among the next `horizon` rows. Without them, the rest is a consistent cut."""
-    waits, ids, later_ids = np.zeros(len(rows), np.bool_), rows.get("message"), following.get("message")
+    waits = np.zeros(len(rows), np.bool_)
+    ids = rows.get("message")
+    later_ids = following.get("message")
     if ids is None or later_ids is None:
         return waits
     soon = np.flatnonzero(following.is_kind(Kind.SEND)[:horizon] & later_ids.present[:horizon])
@@ -116,8 +121,11 @@ def must_wait(rows: Trace, following: Trace, horizon: int) -> Bool:
     tail = np.arange(start, len(rows))
     both = concatenate([ids.take(tail), later_ids.take(soon)], [len(tail), len(soon)])
     assert isinstance(both, Column), "ids are no lists"
-    message, unsent = both.values[: len(tail)], both.values[len(tail) :]
-    kind, process, has_id = rows.kind[tail], rows.process[tail], ids.has(tail)
+    message = both.values[: len(tail)]
+    unsent = both.values[len(tail) :]
+    kind = rows.kind[tail]
+    process = rows.process[tail]
+    has_id = ids.has(tail)
     while (early := ~waits[start:] & has_id & (kind == Kind.RECEIVE) & isin(message, unsent)).any():
         first = np.full(len(rows.processes), len(rows))
         np.minimum.at(first, process[early], tail[early])

@@ -135,6 +135,7 @@ def as_part(rows: Trace, outline: Outline, close_gaps: bool = True) -> Trace:
     part = replace(without_columns(rows, [LOST]), outline=outline)
     if not (close_gaps and outline.closes_gaps):
         return part
-    position, lost = ProgramOrder.of(rows).index, rows.get(LOST)
+    position = ProgramOrder.of(rows).index
+    lost = rows.get(LOST)
     seq = position if lost is None else position + np.where(lost.present, lost.values, 0)
     return replace(with_columns(part, **{RUN_SEQ: Column(rows.seq)}), seq=seq)

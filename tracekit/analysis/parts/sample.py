@@ -48,7 +48,8 @@ def _spread(trace: Trace, size: int) -> Int64:
 
 
 def _examples(trace: Trace) -> Bool:
-    everything, calls = np.ones(len(trace), np.bool_), client_rows(trace)
+    everything = np.ones(len(trace), np.bool_)
+    calls = client_rows(trace)
     chosen = _first_of_each_sort(trace) | _returns_to_term_0(trace)
     for rows in (everything, *([calls] if calls.any() and not calls.all() else [])):
         chosen |= first_of_each(rows, trace.process) | last_of_each(rows, trace.process)

@@ -34,8 +34,9 @@ from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.memory import BASE
 
-PART_ROWS, FEW_PARTS = 1 << 20, 24
-"""Larger parts are no faster, unless there would be more than a few. Every piece writes a block for every bucket."""
+# Larger parts are no faster, unless there would be more than a few. Every piece writes a block for every bucket.
+PART_ROWS = 1 << 20
+FEW_PARTS = 24
 MAX_OPTIONAL_ROWS = 1 << 22
 """A larger part is not loaded for optional checks alone."""
 BUCKETS_PER_PART = 3
@@ -124,7 +125,8 @@ class Schedule:
 
     def _choose(self, name: str, sample: Execution) -> list[Cut]:
         """The cuts to try. One part is best if it fits, unless there are workers to share the work."""
-        whole, memory = self._whole(name, sample), self.place.engine.memory
+        whole = self._whole(name, sample)
+        memory = self.place.engine.memory
         divided = self._divided(name, sample)
         if self.sizes.part:
             return divided or [whole]
@@ -171,7 +173,8 @@ class Schedule:
         return self.run.estimate(cut.rows(self.run.outline.sample))
 
     def _row_bytes(self, cut: Cut) -> float:
-        sample, rows = self.run.outline.sample, self._rows(cut)
+        sample = self.run.outline.sample
+        rows = self._rows(cut)
         return self._bytes(cut) / rows if rows else analysis_bytes(sample) / max(1, len(sample))
 
     def _capacity(self, cut: Cut) -> int:
@@ -186,7 +189,8 @@ class Schedule:
         if self.place.engine.workers and not self.sizes.part:
             rows = min(rows, ceil(self._rows(cut) / (2 * self.place.engine.workers)))
         buckets = BUCKETS_PER_PART * max(1, ceil(self._rows(cut) / max(1, rows))) if isinstance(cut, ByColumn) else 1
-        deal, common = Deal(), (self.job.outline, cut, buckets, self.place.scratch)
+        deal = Deal()
+        common = (self.job.outline, cut, buckets, self.place.scratch)
         for some in self.place.tasks(
             f"splitting {cut.name}", deal_source, [(source, *common) for source in self.run.sources]
         ):
@@ -198,12 +202,14 @@ class Schedule:
     def _in_buckets(self, cut: Cut, names: Sequence[str]) -> None:
         deal, parts = self.deal(cut)
         findings: Findings = {name: Merged() for name in names}
-        largest, capacity = max(map(rows_in, parts), default=0), self._capacity(cut)
+        largest = max(map(rows_in, parts), default=0)
+        capacity = self._capacity(cut)
         is_chosen = self.sizes.part or type(cut) is Cut  # One part was estimated to fit when it was chosen.
         tasks = [(blocks, cut, names, self.job) for blocks in parts if is_chosen or rows_in(blocks) <= capacity]
         doubts = [CheckResult(reasons=deal.doubts)]
         if len(tasks) < len(parts):
-            what, needed = f"the largest part has {largest:,} events, and", round(largest * self._row_bytes(cut))
+            what = f"the largest part has {largest:,} events, and"
+            needed = round(largest * self._row_bytes(cut))
             doubts.append(_too_large(what, needed, self.place.engine.memory))
         try:
             for more in self.place.tasks(f"checking {cut.name}", _judge_or_refuse, tasks):
@@ -256,7 +262,8 @@ class Schedule:
             is_cut = self._traffic.received_early and not before.sample.complete
             if (self._traffic.lost_send and not before.lost_send) or (is_cut and not before.concatenated):
                 outline = replace(before, lost_send=self._traffic.lost_send, concatenated=before.concatenated or is_cut)
-                self.job, done = replace(self.job, outline=outline), len(self.cuts)
+                self.job = replace(self.job, outline=outline)
+                done = len(self.cuts)
                 for name in violated:
                     del self.results[name]
                     self.shown.pop(name, None)
@@ -324,7 +331,8 @@ def _judge_in_time(
     run: LargeRun, windows: list[Windows], job: Job, sizes: Sizes, scratch: Scratch, progress: Progress | None
 ) -> list[Windows]:
     """A task: makes one pass over the run for all cuts in time."""
-    run, done = replace(run, outline=job.outline), 0
+    run = replace(run, outline=job.outline)
+    done = 0
     columns = {name for one in windows for name in one.cut.columns(job.outline.sample)}
     gc.freeze()  # The collection after each window then looks only at what is new.
     try:

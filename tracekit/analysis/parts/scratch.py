@@ -50,7 +50,10 @@ class Scratch:
         Raises TracekitError TK109 if the file cannot be written.
         """
         files, folder = file_system(self.location)
-        table, name, blocks = to_table(rows), f"{os.urandom(12).hex()}.arrows", []  # A repeated task gets a new name.
+        # A repeated task gets a new name.
+        table = to_table(rows)
+        name = f"{os.urandom(12).hex()}.arrows"
+        blocks = []
         try:
             with files.open_output_stream(f"{folder}/{name}", buffer_size=1 << 20) as file:
                 for start, end in pairwise(map(int, bounds if len(bounds) else (0, len(rows)))):
@@ -108,7 +111,8 @@ def scratch_folder(location: str | None) -> Iterator[Scratch]:
 
 def _default_location() -> str:
     """The folder for temporary files, unless its files would be kept in memory."""
-    usual, on_disk = tempfile.gettempdir(), "/var/tmp"
+    usual = tempfile.gettempdir()
+    on_disk = "/var/tmp"
     with suppress(OSError):
         mounts = (line.split()[1:3] for line in os.fsdecode(Path("/proc/mounts").read_bytes()).splitlines())
         if "TMPDIR" not in os.environ and [usual, "tmpfs"] in mounts and os.access(on_disk, os.W_OK):
@@ -155,7 +159,10 @@ def from_tables(tables: list[pa.Table], like: Trace) -> Trace:
         column = column if order is None else column.take(order)
         columns[name] = pack(column, narrow=False) if len(row) >= MIN_PACKED and len(kinds) > WIDE else column
     if order is not None:
-        process, seq, kind, row = process[order], seq[order], kind[order], row[order]
+        process = process[order]
+        seq = seq[order]
+        kind = kind[order]
+        row = row[order]
     return replace(like, process=process, seq=seq, kind=kind, kept=row, columns=columns)
 
 

@@ -50,12 +50,14 @@ class RowGroups:
     def pieces(self, columns: Collection[str] | None = None) -> Iterator[Trace]:
         """See `Split`. Repeated rows are dropped only if all columns are read. Raises like `read_parquet`."""
         with open_parquet(self.path) as file:
-            written, row = file.schema_arrow.names, self.first_row
+            written = file.schema_arrow.names
+            row = self.first_row
             spelled = zip(written, schema_spelling(written), strict=True)
             names = [old for old, new in spelled if columns is None or new in (*columns, *REQUIRED, "seq")]
             batches = file.iter_batches(self.piece_rows, list(self.groups), names, use_threads=False)
             while (table := self._next(batches, file.schema_arrow.metadata)) is not None:
-                piece, size = from_rows(table, str(self.path)), len(table)
+                piece = from_rows(table, str(self.path))
+                size = len(table)
                 del table  # The trace has a copy.
                 piece = _from_row(piece, row)
                 yield piece if columns is not None else without_repetitions(piece)
@@ -98,7 +100,8 @@ def parquet_splits(path: Path, piece_rows: int) -> list[RowGroups]:
     """Divides a Parquet file, or a folder with the parts of one table, into splits of about one piece."""
     files = files_of(path)
     partitions = partition_columns(files, path) if not isinstance(path, JoinedPath) and path.is_dir() else {}
-    splits, row = [], 0
+    splits = []
+    row = 0
     for number, file in enumerate(files):
         with open_parquet(file) as opened:
             sizes = [opened.metadata.row_group(group).num_rows for group in range(opened.num_row_groups)]
@@ -113,11 +116,13 @@ def parquet_splits(path: Path, piece_rows: int) -> list[RowGroups]:
 
 def _together(sizes: Sequence[int], rows: int) -> Iterator[range]:
     """Yields ranges of row groups that have some rows, and not more than `rows` unless one group alone has."""
-    start, total = 0, 0
+    start = 0
+    total = 0
     for group, size in enumerate(sizes):
         if total and total + size > rows:
             yield range(start, group)
-            start, total = group, 0
+            start = group
+            total = 0
         total += size
     if total:
         yield range(start, len(sizes))

@@ -86,17 +86,20 @@ def _with_row_numbers(pieces: Iterable[Trace]) -> Iterator[Trace]:
 
 def log_of(surveyed: Sequence[Surveyed], path: Path) -> Log:
     """Puts together what the tasks have found in the splits of one log."""
-    pieces, first = [piece for _, some in surveyed for piece in some], surveyed[0][0]
+    pieces = [piece for _, some in surveyed for piece in some]
+    first = surveyed[0][0]
     offsets: list[Int64] = []
     if isinstance(first, RowGroups) and not any(piece.sample.numbered for piece in pieces):
         pieces, offsets = count_on(pieces)
     sample, overlap = sample_of_log(pieces)
     if isinstance(first, RowGroups):
         sample = _describe_table(sample, [piece.sample for piece in pieces], [split for split, _ in surveyed], path)
-    stretches, start = [], 0
+    stretches = []
+    start = 0
     for split, some in surveyed:
         own = slice(start, start := start + len(some))
-        censuses, has_repeats = [piece.census for piece in pieces[own]], any(piece.dropped_repeats for piece in some)
+        censuses = [piece.census for piece in pieces[own]]
+        has_repeats = any(piece.dropped_repeats for piece in some)
         stretches.append(Stretch(split, censuses, offsets[own] or None, has_repeats))
     return Log(as_one_log(sample), stretches, overlap)
 

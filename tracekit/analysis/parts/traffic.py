@@ -60,11 +60,14 @@ class SentIds:
 
     def note(self, window: Window, keep: Bool) -> bool:
         """Notes the sends of a window. Returns whether one repeats a forgotten message, or one that was judged."""
-        messages, ids = window.execution.messages, window.execution.trace.get("message")
+        messages = window.execution.messages
+        ids = window.execution.trace.get("message")
         if ids is None:
             return False
-        sends, is_new = messages.sends, window.new[messages.sends]
-        new, identity = sends[is_new], messages.identity
+        sends = messages.sends
+        is_new = window.new[messages.sends]
+        new = sends[is_new]
+        identity = messages.identity
         known = _by_id(messages, sends[~is_new])[identity[new]]
         fresh = new[~known]
         knows_all = window.is_live and self.remembered == self.count
@@ -117,7 +120,9 @@ class Traffic:
 
 def without_send(rows: Trace, messages: Messages, sample: Trace) -> Int64:
     """The receives whose send is missing although the run records such sends. Some clients record nothing."""
-    orphans, names, all_names = messages.orphans, rows.get("name"), sample.get("name")
+    orphans = messages.orphans
+    names = rows.get("name")
+    all_names = sample.get("name")
     if not len(orphans) or names is None or all_names is None or names.texts is None:
         return orphans
     sent = {all_names.at(row) for row in np.flatnonzero(sample.is_kind(Kind.SEND)).tolist()}

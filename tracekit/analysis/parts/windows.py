@@ -89,7 +89,8 @@ class Windows:
 
     def stop(self, reason: str, *steps: str) -> None:
         """Gives up. The violations so far stand."""
-        self.stopped, self.kept = True, None
+        self.stopped = True
+        self.kept = None
         for name in self.names:
             self.findings.setdefault(name, Merged()).doubt(reason, *steps)
 
@@ -197,7 +198,8 @@ class Windows:
         return results
 
     def _subtract_kept(self, rows: Trace, execution: Execution, deferred: Bool, job: Job) -> dict[str, CheckResult]:
-        execution.deferred, state = deferred, _state(rows)
+        execution.deferred = deferred
+        state = _state(rows)
         if (state == NEW).all():
             return judge(execution, job, self.names)
         kept = where(rows, state != NEW)
@@ -292,7 +294,8 @@ def _doubt_touch(name: str, result: CheckResult, window: Window, forgotten: Forg
     """Prevents a pass if new rows touch something forgotten, and withdraws the violations that it may explain."""
     if not touching.any():
         return result
-    part, new = window.execution.trace, touching & window.new
+    part = window.execution.trace
+    new = touching & window.new
     certain = result.violations
     if forgotten.explains(name):
         certain = tuple(violation for violation in certain if not touching[_rows_of(violation, part)[-1:]].any())

@@ -52,7 +52,8 @@ def did_before(transactions: Transactions, decisions: Acts, members: Members, ac
 
 def had_yes_vote(transactions: Transactions, decisions: Acts, members: Members) -> Answers:
     """Whether the decider had each participant's yes vote, either its own or one that it had received."""
-    made, reports = decisions[members.decision], transactions.reports(VOTE, decisions.txn)
+    made = decisions[members.decision]
+    reports = transactions.reports(VOTE, decisions.txn)
     votes = reports[reports.value == YES_VOTE]
     case, vote = members.join(votes, "txn", "process")
     received = np.zeros(len(members), np.bool_)
@@ -94,7 +95,8 @@ def _surely_after(transactions: Transactions, later: Int64, earlier: Int64) -> B
     known: Bool = transactions.past.precedes(earlier, later) & (earlier != later)
     clock = transactions.trace.get("true_time_ns")
     if clock is not None and clock.texts is None:
-        first, second = transactions.rows[earlier], transactions.rows[later]
+        first = transactions.rows[earlier]
+        second = transactions.rows[later]
         known |= clock.present[first] & clock.present[second] & (clock.values[second] > clock.values[first])
     return known
 
@@ -181,9 +183,11 @@ def _role(transactions: Transactions, parties: Parties) -> Int64:
 
 def _omits_in_run(transactions: Transactions, act: Act) -> Bool:
     """Shape (roles, names): which processes lack the act at a sort of event that other parts show for the role."""
-    run, recorded = transactions.of_run, len(transactions.trace.processes)
+    run = transactions.of_run
+    recorded = len(transactions.trace.processes)
     acts = run.done[act]
-    role, sort = _role(run, acts), run.texts("name", at=acts.at) * len(Kind) + run.trace.kind[run.rows[acts.at]]
+    role = _role(run, acts)
+    sort = run.texts("name", at=acts.at) * len(Kind) + run.trace.kind[run.rows[acts.at]]
     usual = run.named(*act.events)[acts.at]
     unclear = (role == UNKNOWN) & ~isin(sort, sort[role != UNKNOWN])  # A sample often lacks who coordinates.
     omits = np.zeros((3, len(transactions.names)), np.bool_)
@@ -195,11 +199,13 @@ def _omits_in_run(transactions: Transactions, act: Act) -> Bool:
 
 def _records_in_role(transactions: Transactions, act: Act, acts: Acts) -> Bool:
     """Shape (roles, names): which processes record the act at every sort of event at which others in the role do."""
-    name, kind = transactions.texts("name", at=acts.at), transactions.trace.kind[transactions.rows[acts.at]]
+    name = transactions.texts("name", at=acts.at)
+    kind = transactions.trace.kind[transactions.rows[acts.at]]
     sort = factorize(name * len(Kind) + kind)[1]
     shown = np.zeros((len(transactions.names), int(sort.max(initial=-1)) + 1), np.bool_)
     shown[acts.process, sort] = True
-    role, usual = _role(transactions, acts), transactions.named(*act.events)[acts.at]
+    role = _role(transactions, acts)
+    usual = transactions.named(*act.events)[acts.at]
     records = []
     for mine in ((role == p) | (role == UNKNOWN) | (p == UNKNOWN) for p in range(3)):
         everywhere = shown[:, unique(sort[mine & usual])].all(axis=1)

@@ -56,13 +56,15 @@ def agreement(transactions: Transactions) -> Finding:
 
     def describe(decisions: Acts) -> Violation:
         decisions = transactions.in_causal_order(decisions)
-        process, value = decisions.process, decisions.value
+        process = decisions.process
+        value = decisions.value
         pair = next(
             [first, second] for second in range(len(decisions)) for first in range(second)
             if process[first] != process[second] and value[first] != value[second]
         )  # fmt: skip
         committed, aborted = (transactions.who(decisions[value == v])[:MAX_NAMED] for v in (COMMIT, ABORT))
-        name, began = transactions.txn_name(decisions.txn[0]), transactions.began(decisions.txn[0])
+        name = transactions.txn_name(decisions.txn[0])
+        began = transactions.began(decisions.txn[0])
         return transactions.violation(
             "different-decisions",
             f"{listed(committed)} committed {name}, and {listed(aborted)} aborted it. "
@@ -89,11 +91,14 @@ def irrevocable(transactions: Transactions) -> Finding:
 
 def _never_changed(transactions: Transactions, act: Act, anomaly: str, verb: str, rule: str) -> Finding:
     """The rule that no process performs this act with two different values in one transaction."""
-    done, words = transactions.done[act], {code: report for report, code in act.values.items()}
+    done = transactions.done[act]
+    words = {code: report for report, code in act.values.items()}
 
     def describe(own: Acts) -> Violation:
-        first, second = own.at[0], own.at[np.argmax(own.value != own.value[0])]
-        process, name = transactions.name(first), transactions.txn_name(own.txn[0])
+        first = own.at[0]
+        second = own.at[np.argmax(own.value != own.value[0])]
+        process = transactions.name(first)
+        name = transactions.txn_name(own.txn[0])
         crash = first + np.flatnonzero(transactions.crashes[first:second])[:1]
         failed = "".join(transactions.event(at) for at in crash)
         forgot = f" It failed in between ({failed}) and lost its state." if failed else ""
@@ -113,7 +118,8 @@ def _never_changed(transactions: Transactions, act: Act, anomaly: str, verb: str
 @commit_rule("atomic-commit.validity", "committed transaction")
 def validity(transactions: Transactions) -> Finding:
     """AC3: the commit decision can only be reached if all processes voted yes."""
-    decisions, votes = transactions.done[DECISION], transactions.done[VOTE]
+    decisions = transactions.done[DECISION]
+    votes = transactions.done[VOTE]
     commits = decisions[decisions.value == COMMIT].first("txn", "process")
     voters = transactions.members(commits)
     agreed = did_before(transactions, commits, voters, VOTE, YES_VOTE)
@@ -126,14 +132,18 @@ def validity(transactions: Transactions) -> Finding:
     refusals = votes[votes.value == NO_VOTE] + _reported_refusals(transactions, commits, _all(commits, voters, agreed))
 
     def describe(decision: int) -> Violation:
-        at, txn = commits.at[decision], commits.txn[decision]
-        process, name = transactions.name(at), transactions.txn_name(txn)
+        at = commits.at[decision]
+        txn = commits.txn[decision]
+        process = transactions.name(at)
+        name = transactions.txn_name(txn)
         shown = refusals[refusals.txn == txn].first("process")
         names = transactions.who(shown)[:MAX_NAMED]
-        anomaly, why = "committed-despite-no", f"although {listed(names)} voted no"
+        anomaly = "committed-despite-no"
+        why = f"although {listed(names)} voted no"
         if not len(shown):
             lacking = voters[(voters.decision == decision) & (agreed == NO)]
-            shown, names = votes[votes.among(lacking, "txn", "process")], transactions.who(lacking)[:MAX_NAMED]
+            shown = votes[votes.among(lacking, "txn", "process")]
+            names = transactions.who(lacking)[:MAX_NAMED]
             silent = not lacking.among(shown, "process").all()
             anomaly = "committed-without-vote" if silent else "committed-before-vote"
             why = f"without {'a' if silent else 'knowing the'} yes vote of {listed(names)}"
@@ -193,7 +203,8 @@ def _why_unclear(transactions: Transactions, members: Members, act: Act) -> Stat
     """What is missing to tell whether these participants had acted before a decision."""
     if not len(members):
         return Statement(Why.FIELD_MISSING, "its participants are not recorded (commit.participants)")
-    name, decider = transactions.names[members.process[0]], transactions.name(members.at[0])
+    name = transactions.names[members.process[0]]
+    decider = transactions.name(members.at[0])
     if not transactions.assumed_whole.processes[members.process[0]]:
         return Statement(Why.EVENTS_MISSING, f"{name} is not recorded from start to end")
     if members[:1].among(transactions.done[act], "txn", "process")[0]:
@@ -211,7 +222,8 @@ def _why_unclear(transactions: Transactions, members: Members, act: Act) -> Stat
 )  # fmt: skip
 def commit_when_possible(transactions: Transactions) -> Finding:
     """AC4: if there are no failures and all processes voted yes, the decision is commit."""
-    decisions, votes = transactions.done[DECISION], transactions.done[VOTE]
+    decisions = transactions.done[DECISION]
+    votes = transactions.done[VOTE]
     decisions = decisions[~decisions.among(votes[votes.value == NO_VOTE], "txn")]
     commits, aborts = (decisions[decisions.value == value] for value in (COMMIT, ABORT))
     made = aborts[~repeats(transactions, aborts)]
@@ -219,7 +231,8 @@ def commit_when_possible(transactions: Transactions) -> Finding:
     voters = transactions.members(made)
     had_vote = had_yes_vote(transactions, made, voters)
     failed = failed_before(transactions, voters, transactions.assumed_whole.intact[voters.process])
-    knew, no_failure = _all(made, voters, had_vote), _all(made, voters, YES - failed)
+    knew = _all(made, voters, had_vote)
+    no_failure = _all(made, voters, YES - failed)
     no_failure[transactions.lost_message(made)] = NO
     # A process that had all the votes may have heard of an abort by one that did not.
     all_knew = np.full(len(transactions.coordinator), YES)
@@ -231,8 +244,10 @@ def commit_when_possible(transactions: Transactions) -> Finding:
     )
 
     def describe(decision: int) -> Violation:
-        at, txn = decisions.at[decision], decisions.txn[decision]
-        process, name = transactions.name(at), transactions.txn_name(txn)
+        at = decisions.at[decision]
+        txn = decisions.txn[decision]
+        process = transactions.name(at)
+        name = transactions.txn_name(txn)
         cast = votes[votes.txn == txn].first("process")[:MAX_NAMED]
         names = transactions.who(cast)
         return transactions.violation(
@@ -274,16 +289,19 @@ def _split_messages(transactions: Transactions) -> tuple[Statement, ...]:
 @commit_rule("atomic-commit.termination", "yes vote", method="a decision for each yes vote")
 def termination(transactions: Transactions) -> Finding:
     """AC5: if all failures are repaired and no new ones occur, all processes reach a decision."""
-    decisions, votes = transactions.done[DECISION], transactions.done[VOTE]
+    decisions = transactions.done[DECISION]
+    votes = transactions.done[VOTE]
     voted = votes[votes.value == YES_VOTE].first("txn", "process")
     waiting = voted[~voted.among(decisions, "txn", "process")]
-    excuse, sure = _why_unsettled(transactions), waiting[:0]
+    excuse = _why_unsettled(transactions)
+    sure = waiting[:0]
     if len(waiting) and not excuse:
         own = decisions[decisions.among(voted, "txn", "process") & ~isin(decisions.at, votes.at)]
         sure = waiting[would_record(transactions, waiting, DECISION, own)]
 
     def describe(late: Acts) -> Violation:
-        names, name = transactions.who(late)[:MAX_NAMED], transactions.txn_name(late.txn[0])
+        names = transactions.who(late)[:MAX_NAMED]
+        name = transactions.txn_name(late.txn[0])
         last = np.flatnonzero((transactions.txn == late.txn[0]) & (transactions.process == late.process[0]))[-1]
         others = decisions.at[decisions.txn == late.txn[0]][:1]
         return transactions.violation(
@@ -376,7 +394,8 @@ def _durations(transactions: Transactions, clock: str, start: Int64, end: Int64)
     if times is None:
         return np.full(len(start), -1)
     last = transactions.execution.program_order.starts[transactions.process[start] + 1] - 1
-    first, second = transactions.rows[start], transactions.rows[np.where(end >= 0, end, last)]
+    first = transactions.rows[start]
+    second = transactions.rows[np.where(end >= 0, end, last)]
     lasted = times.values[second].astype(np.int64) - times.values[first].astype(np.int64)
     return np.where((start >= 0) & times.present[first] & times.present[second] & (lasted >= 0), lasted, -1)
 
@@ -423,8 +442,10 @@ def pre_commit(transactions: Transactions) -> Finding:
     ready[unready] = np.maximum(ready[unready], failed)
 
     def describe(decision: int) -> Violation:
-        at, lacking = commits.at[decision], members[(members.decision == decision) & (ready == NO)]
-        process, name = transactions.name(at), transactions.txn_name(commits.txn[decision])
+        at = commits.at[decision]
+        lacking = members[(members.decision == decision) & (ready == NO)]
+        process = transactions.name(at)
+        name = transactions.txn_name(commits.txn[decision])
         names = transactions.who(lacking)[:MAX_NAMED]
         known = [transactions.done[act].first("txn", "process") for act in (VOTE, PRE_COMMIT)]
         shown = [other for acts in known for other in acts.at[acts.among(lacking, "txn", "process")][:MAX_NAMED]]

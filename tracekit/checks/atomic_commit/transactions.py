@@ -21,9 +21,12 @@ from tracekit.checks.rules.timeline import Timeline
 from tracekit.checks.rules.witness import in_causal_order
 from tracekit.trace.schema import Kind
 
-NO_VOTE, YES_VOTE = 0, 1
-ABORT, COMMIT = 0, 1
-VOTES, DECISIONS = {"no": NO_VOTE, "yes": YES_VOTE}, {"abort": ABORT, "commit": COMMIT}
+NO_VOTE = 0
+YES_VOTE = 1
+ABORT = 0
+COMMIT = 1
+VOTES = {"no": NO_VOTE, "yes": YES_VOTE}
+DECISIONS = {"abort": ABORT, "commit": COMMIT}
 OTHER = -2
 """A recorded value that is not one of the expected ones."""
 
@@ -125,7 +128,8 @@ class Transactions(Timeline):
     @cached_property
     def coordinator(self) -> Int64:
         """By transaction, the process that began it or requested the votes; -1 if unknown."""
-        coordinator, asks = np.full(int(self.txn.max(initial=0)) + 1, NOT_KNOWN), self.named("commit.vote_request")
+        coordinator = np.full(int(self.txn.max(initial=0)) + 1, NOT_KNOWN)
+        asks = self.named("commit.vote_request")
         begins = self.parties(self.named("commit.begin") | (asks & self.kind(Kind.SEND)))
         asked = self.parties(asks & self.kind(Kind.RECEIVE))
         coordinator[asked.txn] = self.peer[asked.at]
@@ -206,16 +210,23 @@ class Transactions(Timeline):
         If a message does not say which vote or decision it was, the sender's own record supplies that.
         """
         at = np.flatnonzero(isin(self.txn, txns))
-        kind, value = self.trace.kind[self.rows[at]], self._codes("name", act.messages, at)
+        kind = self.trace.kind[self.rows[at]]
+        value = self._codes("name", act.messages, at)
         shows = isin(kind, (Kind.SEND, Kind.RECEIVE)) & (value != OTHER)
-        at, kind, value = at[shows], kind[shows], value[shows]
+        at = at[shows]
+        kind = kind[shows]
+        value = value[shows]
         for field, words in act.value_fields.items():
             stated = self._codes(field, words, at)
             value = np.where(stated == NOT_KNOWN, value, stated)
-        received, process, peer = kind == Kind.RECEIVE, self.process[at], self.peer[at]
-        sender, listener = np.where(received, peer, process), np.where(received, process, NOT_KNOWN)
+        received = kind == Kind.RECEIVE
+        process = self.process[at]
+        peer = self.peer[at]
+        sender = np.where(received, peer, process)
+        listener = np.where(received, process, NOT_KNOWN)
         reports = Reports(at, self.txn[at], sender, value, listener)[value != OTHER]
-        unstated, own = np.flatnonzero(reports.value == NOT_KNOWN), self.done[act].first("txn", "process")
+        unstated = np.flatnonzero(reports.value == NOT_KNOWN)
+        own = self.done[act].first("txn", "process")
         which, done = reports[unstated].join(own, "txn", "process")
         reports.value[unstated[which]] = own.value[done]
         return reports
@@ -249,11 +260,13 @@ class Transactions(Timeline):
 
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What each process voted and decided on the transaction."""
-        txn, table = int(self.txn[positions[-1]]), Table(self, positions)
+        txn = int(self.txn[positions[-1]])
+        table = Table(self, positions)
         if txn < 0:
             return None
         for column, act, values in (("vote", VOTE, VOTES), ("decision", DECISION, DECISIONS)):
-            acts, texts = self.done[act][self.done[act].txn == txn], {value: text for text, value in values.items()}
+            acts = self.done[act][self.done[act].txn == txn]
+            texts = {value: text for text, value in values.items()}
             for process, value, at in zip(acts.process, acts.value, acts.at, strict=True):
                 wrong = act is DECISION or value == NO_VOTE
                 table.add(at, self.names[process], column, texts.get(int(value), "?"), wrong)

@@ -57,8 +57,12 @@ class Convention:
 
         whole: whether all events are declared recorded, so that no unrecorded one can have advanced the clock.
         """
-        must, may = np.ones(3, np.bool_), np.ones(3, np.bool_)
-        still, doubts, odd, unsure = [], [], [], []
+        must = np.ones(3, np.bool_)
+        may = np.ones(3, np.bool_)
+        still = []
+        doubts = []
+        odd = []
+        unsure = []
         for code, (kept, advanced) in enumerate(counts.tolist()):
             name = plural(CLASSES[code])
             must[code] = surely_tick(kept, advanced) or (whole and (kept == 0 or is_convention(advanced, kept)))

@@ -57,8 +57,11 @@ class HybridClocks(LogicalClocks):
         super().__init__(execution)
         physical, logical = (self.trace.get(name) for name in COLUMNS)
         assert physical is not None and logical is not None, "the analysis asked for the columns"
-        self.physical, self.logical, both = physical.values, logical.values, physical.present & logical.present
-        self.clock, self.zero = self.physical, both & (self.physical == 0) & (self.logical == 0)
+        self.physical = physical.values
+        self.logical = logical.values
+        both = physical.present & logical.present
+        self.clock = self.physical
+        self.zero = both & (self.physical == 0) & (self.logical == 0)
         self.timed = timed = Timed.known(execution, both, self.physical, self.zero)
         self.still = timed.not_advancing(self.physical)
         self.cause = largest_causes(execution.happens_before, self.physical, self.logical, timed.present)
@@ -66,7 +69,8 @@ class HybridClocks(LogicalClocks):
         self.bound = timed.next & ((send_of < 0) | timed.present[send_of]) & ~may_have_learned(execution)
         self.equal = timed.present & (self.cause >= 0)
         self.equal &= (self.physical == self.physical[self.cause]) & (self.logical == self.logical[self.cause])
-        time, none = self.trace.get("time_ns"), np.zeros(len(self.trace), np.int64)
+        time = self.trace.get("time_ns")
+        none = np.zeros(len(self.trace), np.int64)
         self.reading = none if time is None else time.values
         self.readable = none > 0 if time is None else time.present & timed.present & in_safe_range(time.values)
         self.convention = Convention.of(self._ticks(), self.whole)
@@ -104,7 +108,8 @@ class HybridClocks(LogicalClocks):
 
     def _counts(self) -> tuple[bool, list[str]]:
         """Whether c is counted as in the paper, and a remark if it is not."""
-        errors, judged = self._compare(self.by_reading), self.bound & ~self.equal
+        errors = self._compare(self.by_reading)
+        judged = self.bound & ~self.equal
         follow, broke = (int((judged & (errors == e)).sum()) for e in (HybridError.NONE, HybridError.WRONG_COUNT))
         if broke == 0 or is_convention(follow, broke):
             return True, []
@@ -115,7 +120,9 @@ class HybridClocks(LogicalClocks):
 
     def judge(self) -> Errors:
         """Compares each event with its largest cause. O(n)."""
-        error, timed, must = self._compare(self.by_reading), self.timed, self.convention.must[self.trace.kind]
+        error = self._compare(self.by_reading)
+        timed = self.timed
+        must = self.convention.must[self.trace.kind]
         must[self.copies] = False
         code = np.zeros(len(self.trace), np.int64)
         code[(error == HybridError.WRONG_COUNT) & ((self.bound & self.counts) | (self.logical < 0))] = WRONG_COUNT
@@ -127,7 +134,8 @@ class HybridClocks(LogicalClocks):
         code[late & own & timed.restarted] = RESTARTED
         code[late & ~own] = NOT_AFTER_SEND
         bad = np.flatnonzero(code)
-        errors, high = errors_of(bad, code[bad]), isin(code[bad], (WRONG_COUNT, AHEAD)) & (self.logical[bad] >= 0)
+        errors = errors_of(bad, code[bad])
+        high = isin(code[bad], (WRONG_COUNT, AHEAD)) & (self.logical[bad] >= 0)
         # An unrecorded event may have raised c or brought l. A receive that does not tick would leave no trace.
         unseen = ~self.convention.must[Kind.RECEIVE] & ~self.declared_whole(bad)
         errors.doubtful[high & (unseen | (self.missing_between(timed.before[bad], bad) > 0))] = True
@@ -135,7 +143,8 @@ class HybridClocks(LogicalClocks):
 
     def _link_causes(self, errors: Errors) -> Errors:
         """Links each error that only appears next to an opposite one (too small against too large) to that one."""
-        rows, cause = errors.at, errors.cause.copy()
+        rows = errors.at
+        cause = errors.cause.copy()
         low = ~isin(errors.code, (WRONG_COUNT, AHEAD)) | ((errors.code == WRONG_COUNT) & (self.logical[rows] < 0))
         for reference, concerned in (
             (self.messages.send_of[rows], ~low), (self.timed.before[rows], ~low), (self.cause[rows], low)
@@ -156,7 +165,9 @@ class HybridClocks(LogicalClocks):
     def account(self, row: int, code: int, component: int) -> Account:
         """Describes one error."""
         # Use Python integers, because a recorded value may be the largest int64.
-        cause, reading, stamp = int(self.cause[row]), int(self.reading[row]), self.stamp(row)
+        cause = int(self.cause[row])
+        reading = int(self.reading[row])
+        stamp = self.stamp(row)
         before, count = (0, 0) if cause < 0 else (int(self.physical[cause]), int(self.logical[cause]))
         if code not in (WRONG_COUNT, BEHIND, AHEAD):
             smallest = f"({before}, {count + int(self.convention.may[self.trace.kind[row]])})"
@@ -171,7 +182,8 @@ class HybridClocks(LogicalClocks):
             heard = (
                 f", and the largest time that it had seen was {before} ({self.event(cause)})" if code == AHEAD else ""
             )
-            right, why = f"({expected}, …)", f" The clock of {self.process(row)} showed {reading}{heard}."
+            right = f"({expected}, …)"
+            why = f" The clock of {self.process(row)} showed {reading}{heard}."
         sentence = self.should_be(row, "hybrid time", stamp, right) + why
         stamps = {at: [self.stamp(at)] for at in (cause, row) if at >= 0 and (at == row or code != BEHIND)}
         picture = comparison(self.execution, "hybrid", row, stamps, [right], ["hybrid time"])
@@ -239,7 +251,8 @@ def follows_readings(
     """
     if not readable.any():
         return readable, []
-    count, judged = int(process.max()) + 1, bound & readable
+    count = int(process.max()) + 1
+    judged = bound & readable
     new = judged & (physical > before)
 
     def tally(unit: int) -> tuple[Int64, Int64]:
@@ -250,11 +263,15 @@ def follows_readings(
         return np.bincount(process[follow], minlength=count), np.bincount(process[broke], minlength=count)
 
     # Readings in whole milliseconds fit finer units too. A tie goes to the coarsest, which demands least.
-    best, follow, broke = 0, np.zeros(count, np.int64), np.full(count, len(new) + 1)
+    best = 0
+    follow = np.zeros(count, np.int64)
+    broke = np.full(count, len(new) + 1)
     for unit in UNITS:
         follows, breaks = tally(unit)
         if is_convention(follows, breaks).any() and breaks.sum() <= broke.sum():
-            best, follow, broke = unit, follows, breaks
+            best = unit
+            follow = follows
+            broke = breaks
     if not best:
         return np.zeros_like(readable), [
             "l is not compared with time_ns, because it comes from a different clock reading"

@@ -43,14 +43,17 @@ class LamportClocks(CountingClocks):
         super().__init__(execution)
         column = self.trace.get("lamport")
         assert column is not None, "asked only where they are recorded"
-        self.clock, self.zero = column.values, column.present & (column.values == 0)
+        self.clock = column.values
+        self.zero = column.present & (column.values == 0)
         self.link(column.present)
         self.convention = Convention.of(self.ticks(self.messages.send_of), self.whole)
 
     def judge(self) -> Errors:
         """Compares each event with the previous one at its process, and with its send. O(n)."""
-        timed, send_of = self.timed, self.messages.send_of
-        codes, loops = np.zeros(len(self.trace), np.int8), kernels("clocks", work=len(self.trace))
+        timed = self.timed
+        send_of = self.messages.send_of
+        codes = np.zeros(len(self.trace), np.int8)
+        loops = kernels("clocks", work=len(self.trace))
         columns = (self.trace.kind, self.convention.must, self.clock, timed.present, timed.before, timed.restarted)
         parallel_map(
             lambda rows: loops.lamport_errors(*columns, send_of, rows.start, rows.stop, codes), slices(len(codes))
@@ -60,7 +63,8 @@ class LamportClocks(CountingClocks):
         codes[behind[isin(codes[behind], (0, STOOD_STILL))]] = NOT_AFTER_SEND
         bad = np.flatnonzero(codes)
         errors = link_to_falls(errors_of(bad, codes[bad].astype(np.int64)), timed.before[bad], send_of[bad])
-        late, process = errors.code == NOT_AFTER_SEND, self.trace.process
+        late = errors.code == NOT_AFTER_SEND
+        process = self.trace.process
         short = self.brought(bad) - self.clock[bad]
         has_send = send_of[bad] >= 0
         return merge_systematic(errors, (late, process[bad], short), (late & has_send, process[send_of[bad]], short))
@@ -116,13 +120,16 @@ def along_recovered_edges(clocks: LamportClocks) -> Finding:
     order = clocks.execution.happens_before
     if order.recovered is None:
         return Finding(0)
-    edges, clock, present = order.edges(), clocks.clock, clocks.timed.present
+    edges = order.edges()
+    clock = clocks.clock
+    present = clocks.timed.present
     stamped = present[edges.sources] & present[edges.targets]
     early = stamped & (clock[edges.targets] <= clock[edges.sources]) & ~isin(edges.targets, clocks.errors.at)
     rows, first = np.unique(edges.targets[early], return_index=True)
 
     def describe(i: int) -> Violation:
-        row, cause = int(rows[i]), int(edges.sources[early][first[i]])
+        row = int(rows[i])
+        cause = int(edges.sources[early][first[i]])
         account = clocks.not_greater(row, cause, "Lamport", lambda r: int(clock[r]), int(clock[cause]) + 1)
         sentence = (
             f"{clocks.should_be(row, 'Lamport time', *account.facts.values())} Its vector clock shows that it follows "
@@ -138,7 +145,9 @@ def unmatched(clocks: LamportClocks) -> Finding:
 
     Whichever send it was, at least one candidate must have an earlier timestamp.
     """
-    execution, trace, messages = clocks.execution, clocks.trace, clocks.messages
+    execution = clocks.execution
+    trace = clocks.trace
+    messages = clocks.messages
     joined = messages.identified or (messages.origin is Origin.MATCHED and bool((messages.send_of >= 0).any()))
     present = clocks.timed.present.copy()
     present[clocks.carrying] = False
@@ -148,7 +157,8 @@ def unmatched(clocks: LamportClocks) -> Finding:
     candidates = Candidates.of(trace, clocks.clock, present)
     counts, narrowed = _narrow(clocks, candidates)
     none = (candidates.addressed > 0) & (candidates.earlier == 0)
-    one, several = int((counts == 1).sum()), int((counts > 1).sum())
+    one = int((counts == 1).sum())
+    several = int((counts > 1).sum())
     facts = {
         "receives": len(counts),
         "that no recorded send fits by its ends": int((candidates.addressed == 0).sum()),
@@ -171,7 +181,8 @@ def unmatched(clocks: LamportClocks) -> Finding:
 
 
 def _violation(clocks: LamportClocks, row: int) -> Violation:
-    clock, fitting = clocks.clock, _fitting_sends(clocks, row)
+    clock = clocks.clock
+    fitting = _fitting_sends(clocks, row)
     first = int(fitting[np.argmin(clock[fitting])])
     which = f"each of the {len(fitting):,} possible sends" if len(fitting) > 1 else "the only possible send"
     account = clocks.not_greater(row, first, "Lamport", lambda r: int(clock[r]), int(clock[first]) + 1)
@@ -188,7 +199,8 @@ def _narrow(clocks: LamportClocks, candidates: Candidates) -> tuple[Int64, Bool]
     If clocks count by one, a receive that jumps further took its timestamp from a send stamped exactly one less. That
     is used only if nothing contradicts it: no other event jumps, and every receive that jumps has such a send.
     """
-    known, step = clocks.timed.next, clocks.clock - clocks.clock[clocks.timed.before]
+    known = clocks.timed.next
+    step = clocks.clock - clocks.clock[clocks.timed.before]
     others = known & (clocks.trace.kind != Kind.RECEIVE)
     jumps = (known & (step > 1))[candidates.receives]
     by_one = int(others.sum()) >= MIN_EVIDENCE and bool((step[others] <= 1).all())
@@ -199,7 +211,8 @@ def _narrow(clocks: LamportClocks, candidates: Candidates) -> tuple[Int64, Bool]
 
 def _fitting_sends(clocks: LamportClocks, row: int) -> Int64:
     """The rows of the sends whose recorded sender and receiver fit a receive. O(n)."""
-    trace, peer = clocks.trace, clocks.peer
+    trace = clocks.trace
+    peer = clocks.peer
     fits: Bool = (trace.kind == Kind.SEND) & ((peer == NOBODY) | (peer == trace.process[row]))
     if peer[row] != NOBODY:
         fits &= trace.process == peer[row]

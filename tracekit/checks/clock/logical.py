@@ -114,8 +114,10 @@ class Errors(Facts):
         numbers = np.flatnonzero(self.root)
         if len(numbers) > 10_000:
             return numbers
-        rows, count = self.at[numbers], self.consequences[numbers]
-        many, clock = np.where(count >= MIN_EVIDENCE, -count, 0), execution.happens_before.lamport(rows)
+        rows = self.at[numbers]
+        count = self.consequences[numbers]
+        many = np.where(count >= MIN_EVIDENCE, -count, 0)
+        clock = execution.happens_before.lamport(rows)
         return numbers[order_by(many, clock, execution.program_order.index[rows])]
 
 
@@ -139,14 +141,17 @@ def merge_systematic(errors: Errors, *ways: tuple[Bool, NDArray[Any], NDArray[An
     The first becomes the cause of the others and of their consequences. Each of `ways` describes one possible mistake:
     a mask of the errors concerned, and two columns in which they agree. The way with the most errors wins.
     """
-    free, best, most = errors.cause < 0, np.full(len(errors), -1), np.zeros(len(errors), np.int64)
+    free = errors.cause < 0
+    best = np.full(len(errors), -1)
+    most = np.zeros(len(errors), np.int64)
     for number, (concerned, *columns) in enumerate(ways):
         some = np.flatnonzero(concerned & free)
         pairs = np.stack([column[some].astype(np.int64) for column in columns])
         _, key, count = np.unique(pairs, axis=1, return_inverse=True, return_counts=True)
         key, count = key.reshape(-1), count[key.reshape(-1)]
         larger = count > most[some]
-        best[some[larger]], most[some[larger]] = (key * len(ways) + number)[larger], count[larger]
+        best[some[larger]] = (key * len(ways) + number)[larger]
+        most[some[larger]] = count[larger]
     some = np.flatnonzero(most >= MIN_EVIDENCE)
     _, first, which, count = np.unique(best[some], return_index=True, return_inverse=True, return_counts=True)
     leader = np.arange(len(errors))
@@ -251,7 +256,8 @@ class LogicalClocks(RowView):
     @cached_property
     def errors(self) -> Errors:
         """Wrong timestamps, then duplicate and missing sequence numbers. A duplicate explains its own timestamp."""
-        errors, again = self._judged.certain(), self.execution.program_order.repeated(self.trace)
+        errors = self._judged.certain()
+        again = self.execution.program_order.repeated(self.trace)
         duplicate = among(again, errors.at)
         errors = errors.caused_by(np.where(duplicate >= 0, len(errors) + duplicate, errors.cause))
         for code, rows in ((DUPLICATE, again), (MISSING, self._gaps(declared_whole=True))):
@@ -309,7 +315,8 @@ class LogicalClocks(RowView):
     @property
     def compared(self) -> bool:
         """Whether some timestamp has a predecessor or a send that it could contradict."""
-        send_of, present = self.messages.send_of, self.timed.present
+        send_of = self.messages.send_of
+        present = self.timed.present
         return bool((self.timed.before >= 0).any() or (present & (send_of >= 0) & present[send_of]).any())
 
     @property
@@ -333,7 +340,8 @@ class LogicalClocks(RowView):
             **self.errors.facts,
             **{name: n for name, n in {**missing, **not_events, **(facts or {})}.items() if n},
         }
-        causes, count = self.errors.causes(self.execution).tolist(), self.timed.count
+        causes = self.errors.causes(self.execution).tolist()
+        count = self.timed.count
         why = Statement(Why.EVENTS_MISSING, f"its clock is correct only if earlier events are missing{DECLARE}")
         own = Finding(count - len(self.unrecorded), causes, self.describe, undecided=self.unrecorded, why=why)
         unaddressed = Finding(count - len(self._repeats[1]), undecided=self._repeats[1], why=NO_ADDRESSEE)
@@ -353,7 +361,8 @@ class LogicalClocks(RowView):
 
     def describe(self, number: int) -> Violation:
         """Builds the violation for one error."""
-        row, code = int(self.errors.at[number]), int(self.errors.code[number])
+        row = int(self.errors.at[number])
+        code = int(self.errors.code[number])
         following = int(self.errors.consequences[number])
         if code in (DUPLICATE, MISSING):
             account = self._describe_seq(row, code)
@@ -364,7 +373,8 @@ class LogicalClocks(RowView):
     def report(self, code: int, account: Account, row: int, following: int) -> Violation:
         """Builds a violation at an event. `following` is the number of other errors that it explains."""
         more = f" {following:,} more error{'s have' if following > 1 else ' has'} the same cause." if following else ""
-        (anomaly, rule), at = ANOMALIES[code], self.trace.place(row)
+        anomaly, rule = ANOMALIES[code]
+        at = self.trace.place(row)
         facts = {"rule": rule, **account.facts, "at": at, "consequences": following}
         violation = self.violation(anomaly, account.sentence + more, (*account.events, row), facts)
         return replace(violation, moment=account.picture)
@@ -387,9 +397,12 @@ class LogicalClocks(RowView):
 
     def _describe_seq(self, row: int, code: int) -> Account:
         """Describes a sequence number that two events have, or that none has."""
-        trace, program = self.trace, self.execution.program_order
+        trace = self.trace
+        program = self.execution.program_order
         earlier = int(program.rows[program.starts[trace.process[row]] + program.index[row] - 1])
-        process, seq, last = self.process(row), int(trace.seq[row]), int(trace.seq[earlier])
+        process = self.process(row)
+        seq = int(trace.seq[row])
+        last = int(trace.seq[earlier])
         if code == DUPLICATE:
             sentence = f"Two rows claim to be event {seq} of {process}: {trace.place(earlier)} and {trace.place(row)}."
         else:
@@ -441,7 +454,8 @@ class CountingClocks(LogicalClocks):
         send_of: the send that each receive must exceed anyway; empty to ignore sends.
         tick: the most by which one event advances the clock.
         """
-        timed, loops = self.timed, kernels("clocks", work=len(self.trace))
+        timed = self.timed
+        loops = kernels("clocks", work=len(self.trace))
 
         def count_ticks(rows: slice) -> tuple[int, Int64]:
             counts = np.zeros((len(CLASSES), 2), np.int64)

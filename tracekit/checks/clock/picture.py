@@ -30,7 +30,8 @@ def comparison(
     sort: a key of `NOTES`.
     stamps: the components of the timestamp of `row` and of its causes, by row. Each component has one of `columns`.
     """
-    trace, event = execution.trace, execution.trace.event(row)
+    trace = execution.trace
+    event = execution.trace.event(row)
 
     def cells(values: Sequence[object], name: str, mark: str = "") -> dict[str, Any]:
         return {

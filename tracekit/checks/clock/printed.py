@@ -69,7 +69,8 @@ def _edges(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> tuple[Bool, 
     last[last >= MIN_RUNNING] -= MAX_RACING + 1
     # A process that never ticks may have done nothing but start, which took it no more lines than the others.
     is_idle = last < 0
-    first[is_idle], last[is_idle] = first[~is_idle].max(initial=0), len(trace)
+    first[is_idle] = first[~is_idle].max(initial=0)
+    last[is_idle] = len(trace)
     at_start = timed.present & zero & (position < first[process])
     # After a single tick, nothing tells a shutdown from a clock that is stuck.
     at_end = (position > last[process]) & (np.count_nonzero(ticks) > 1)

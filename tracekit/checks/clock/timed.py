@@ -42,8 +42,12 @@ class Timed:
     @classmethod
     def of(cls, execution: Execution, present: Bool) -> Timed:
         """Links the rows in `present`. O(n)."""
-        trace, program, n = execution.trace, execution.program_order, len(execution.trace)
-        before, missed, restarted = np.empty(n, np.int64), np.zeros(n, np.int64), np.zeros(n, np.bool_)
+        trace = execution.trace
+        program = execution.program_order
+        n = len(execution.trace)
+        before = np.empty(n, np.int64)
+        missed = np.zeros(n, np.int64)
+        restarted = np.zeros(n, np.bool_)
         kernels("clocks", work=n).timed(
             program.walk, trace.process, trace.seq, trace.kind, present, before, missed, restarted
         )
@@ -103,7 +107,8 @@ def _every_event(execution: Execution) -> Timed:
 
 def may_have_learned(execution: Execution) -> Bool:
     """Shape (n,): events that may have received a message whose send is unknown."""
-    trace, messages = execution.trace, execution.messages
+    trace = execution.trace
+    messages = execution.messages
     sends = len(messages.sends) or len(whole_run(execution).messages.sends)
     if not sends and not (messages.send_of >= 0).any():
         return np.ones(len(trace), np.bool_)
@@ -132,10 +137,13 @@ def zeros_between(timed: Timed, zero: Bool, process: NDArray[np.int32]) -> tuple
     """The rows of the zeros that lie between other timestamps of their process, and the rows of those two."""
     rows = timed.rows
     is_zero = zero[rows]
-    zeros, others = np.flatnonzero(is_zero), np.flatnonzero(~is_zero)
+    zeros = np.flatnonzero(is_zero)
+    others = np.flatnonzero(~is_zero)
     after = np.searchsorted(others, zeros)
     inside = (after > 0) & (after < len(others))
-    at, after = rows[zeros[inside]], after[inside]
-    left, right = rows[others[after - 1]], rows[others[after]]
+    at = rows[zeros[inside]]
+    after = after[inside]
+    left = rows[others[after - 1]]
+    right = rows[others[after]]
     same = (process[left] == process[at]) & (process[right] == process[at])
     return at[same], left[same], right[same]

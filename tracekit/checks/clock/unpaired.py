@@ -40,7 +40,9 @@ def find_shortfalls(clocks: LogicalClocks, stamp: Int64, known: Known, code: int
 
     stamp: shape (n,): each event's own clock, on the scale of `known`.
     """
-    trace, peer, rows = clocks.trace, np.asarray(clocks.peer, np.int64), clocks.execution.program_order.rows
+    trace = clocks.trace
+    peer = np.asarray(clocks.peer, np.int64)
+    rows = clocks.execution.program_order.rows
     sends, receives = (rows[trace.kind[rows] == kind] for kind in (Kind.SEND, Kind.RECEIVE))
     receiver = trace.process[receives].astype(np.int64)
     ends = Ends(len(trace.processes), trace.process[sends], peer[sends], stamp[sends])

@@ -78,9 +78,11 @@ class VectorClocks(CountingClocks):
 
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
-        trace, column = self.trace, self.trace.lists("vclock")
+        trace = self.trace
+        column = self.trace.lists("vclock")
         assert column is not None and isinstance(column.items, Column), "asked only where they are recorded"
-        self.column, self.values = column, column.items.values
+        self.column = column
+        self.values = column.items.values
         present = column.present & (trace.kind != Kind.FAULT)
         outside = present & (trace.process >= trace.components)
         self.strangers = np.flatnonzero(outside & ~self._all_zero(outside))
@@ -107,7 +109,8 @@ class VectorClocks(CountingClocks):
 
     def _all_zero(self, among: Bool) -> Bool:
         """Shape (n,): which of these vectors are all zeros."""
-        rows, offsets = np.flatnonzero(among), self.column.offsets
+        rows = np.flatnonzero(among)
+        offsets = self.column.offsets
         owner, at = expand_ranges(offsets[rows], offsets[rows + 1])
         nonzero = np.bincount(owner, weights=self.values[at] != 0, minlength=len(rows)) > 0
         zero = np.zeros(len(among), np.bool_)
@@ -170,9 +173,11 @@ class VectorClocks(CountingClocks):
 
     def judge(self) -> Errors:
         """Compares each event with the previous one at its process, and with its send. O(n p)."""
-        trace, loops = self.trace, kernels("clocks", work=len(self.values) + len(self.trace))
+        trace = self.trace
+        loops = kernels("clocks", work=len(self.values) + len(self.trace))
         codes = np.zeros(len(trace), np.int64)
-        walk, parts = self.execution.program_order.walk, len(slices(len(trace)))
+        walk = self.execution.program_order.walk
+        parts = len(slices(len(trace)))
         columns = (trace.process, self.column.offsets, self.values, self._state(), self.timed.missed)
         shares = [np.arange(trace.components) % parts == part for part in range(parts)]
         parallel_map(lambda mine: loops.vector_errors(walk, *columns, self.messages.send_of, mine, codes), shares)
@@ -212,7 +217,8 @@ class VectorClocks(CountingClocks):
 
     def _state(self) -> Int8:
         """Shape (n,): the flags that the kernel reads."""
-        timed, loops = self.timed, kernels("clocks", work=0)
+        timed = self.timed
+        loops = kernels("clocks", work=0)
         of_kind = loops.PRESENT + loops.MUST_TICK * self.convention.must + loops.MAY_TICK * self.convention.may
         state: Int8 = np.asarray(of_kind, np.int8)[self.trace.kind]
         state += self.learned * np.int8(loops.LEARNED) + timed.restarted * np.int8(loops.RESTARTED)
@@ -227,8 +233,11 @@ class VectorClocks(CountingClocks):
         tick leaves no trace. A Lamport clock may show that there was no room for that many events. If receives are
         recorded and no event keeps the clock, nothing points to events that do not tick.
         """
-        rows, kind, before = errors.at, self.trace.kind[errors.at], self.timed.before[errors.at]
-        own, high = self.trace.process[rows] == errors.component, isin(errors.code, (FROM_THE_FUTURE, OWN_JUMPED))
+        rows = errors.at
+        kind = self.trace.kind[errors.at]
+        before = self.timed.before[errors.at]
+        own = self.trace.process[rows] == errors.component
+        high = isin(errors.code, (FROM_THE_FUTURE, OWN_JUMPED))
         ticks = self.convention.must | (len(rows) > 0 and self.convention.textbook and self._receives_tick)
         grown = self.clock[rows] - np.where(before >= 0, self.clock[before], 0)
         counted = grown - ticks[kind] > self.timed.missed[rows]
@@ -277,7 +286,8 @@ class VectorClocks(CountingClocks):
         that one. A message that credits its receiver with more events than it had follows from the first event at
         another process that claimed to know of them.
         """
-        cause, component = errors.cause.copy(), errors.component
+        cause = errors.cause.copy()
+        component = errors.component
         high = isin(errors.code, (FROM_THE_FUTURE, OWN_JUMPED))
         own = self.trace.process[errors.at] == component
         for reference in (self.sends(errors.at), self.timed.before[errors.at]):
@@ -296,7 +306,9 @@ class VectorClocks(CountingClocks):
 
     def _off(self, rows: Int64, component: Int64) -> tuple[Bool, Bool, Int64]:
         """Whether each component is certainly too low, whether it is certainly too high, and its right value."""
-        before, missed, kind = self.timed.before[rows], self.timed.missed[rows], self.trace.kind[rows]
+        before = self.timed.before[rows]
+        missed = self.timed.missed[rows]
+        kind = self.trace.kind[rows]
         here = self.entries(rows, component)
         earlier = self.entries(before, component)
         brought = self.brought(rows, component)
@@ -314,12 +326,16 @@ class VectorClocks(CountingClocks):
         If a process's own component is off, everyone who hears of it seems wrong by the same amount. If a process
         merges received vectors late or never, it lacks their news at every receive.
         """
-        rows, component, process = errors.at, errors.component, self.trace.process
-        send, before = self.sends(rows), self.timed.before[rows]
+        rows = errors.at
+        component = errors.component
+        process = self.trace.process
+        send = self.sends(rows)
+        before = self.timed.before[rows]
         here = self.entries(rows, component)
         known = self.entries(before, component)
         brought = self.brought(rows, component)
-        own, about = process[rows] == component, (process[send] == component) & (send >= 0)
+        own = process[rows] == component
+        about = (process[send] == component) & (send >= 0)
         jumped = here - np.maximum(known, brought) - self.convention.may[self.trace.kind[rows]]
         late = ~own & (about | ((before >= 0) & (self.trace.kind[before] == Kind.RECEIVE)))
         ways = (
@@ -336,26 +352,31 @@ class VectorClocks(CountingClocks):
 
     def account(self, row: int, code: int, component: int) -> Account:
         """Describes one error."""
-        trace, process = self.trace, self.process(row)
+        trace = self.trace
+        process = self.process(row)
         if trace.process[row] >= trace.components:
             known = listed(trace.processes[: trace.components])
             sentence = f"{self.event(row)} records a vector clock that has components for {known}, not for {process}."
             return Account(sentence, [], {"recorded": process, "expected": known})
-        earlier, send = int(self.timed.before[row]), int(self.sends(np.array([row]))[0])
+        earlier = int(self.timed.before[row])
+        send = int(self.sends(np.array([row]))[0])
         here, known = self.entries(np.array([row, earlier]), np.full(2, component)).tolist()
         brought = int(self.brought(np.array([row]), np.array([component]))[0])
-        own, name = component == trace.process[row], trace.processes[component]
+        own = component == trace.process[row]
+        name = trace.processes[component]
         wanted = max(known, brought) + int(own) * int(self.convention.may[trace.kind[row]])
         words = SUMMARIES[FROM_THE_FUTURE if code == UNKNOWN_PROCESS else code]
         if code == FROM_THE_FUTURE and own:
-            here, wanted = brought, known
+            here = brought
+            wanted = known
             words = "{event} received a message that counts {here} of {name}, but there had been only {wanted}."
         sentence = words.format(
             event=self.event(row), here=count(here, "event"), name=name, process=process, known=known, brought=brought,
             wanted=wanted, earlier=self.event(earlier),
         )  # fmt: skip
         facts: dict[str, object] = {"component": name, "recorded": here, "expected": wanted}
-        causes, picture = [r for r in (earlier, send) if r >= 0], None
+        causes = [r for r in (earlier, send) if r >= 0]
+        picture = None
         if not (code == FROM_THE_FUTURE and own) and trace.components <= MAX_SHOWN:
             clock, right, is_exact = self._corrected(row, component, wanted)
             if right != clock:
@@ -384,8 +405,10 @@ class VectorClocks(CountingClocks):
         """
         clock = self.column.at(row) or []
         every = np.arange(max(len(clock), self.trace.components))
-        rows, own = np.full(len(every), row), every == self.trace.process[row]
-        here, before = self.entries(rows, every), self.timed.before[rows]
+        rows = np.full(len(every), row)
+        own = every == self.trace.process[row]
+        here = self.entries(rows, every)
+        before = self.timed.before[rows]
         least = np.maximum(self.entries(before, every), self.brought(rows, every))
         least += own & self.must_tick(rows) & (before >= 0)
         too_low, too_high, _ = self._off(rows, every)
@@ -414,9 +437,11 @@ class Contradicted(Facts):
     @classmethod
     def of(cls, clocks: VectorClocks, pairs: Contradictions) -> Contradicted:
         """The contradictions between events that have usable timestamps."""
-        process, present = clocks.trace.process, clocks.timed.present
+        process = clocks.trace.process
+        present = clocks.timed.present
         wrong = np.bincount(process[clocks.errors.at], minlength=len(clocks.trace.processes)) > 0
-        mine, theirs = process[pairs.rows].astype(np.int64), pairs.components
+        mine = process[pairs.rows].astype(np.int64)
+        theirs = pairs.components
         known = cls(pairs.rows, mine, theirs, pairs.others, wrong[mine] | wrong[theirs])
         return known[present[known.at] & ((known.other < 0) | present[known.other])]
 
@@ -455,17 +480,21 @@ def check_contradictions(clocks: VectorClocks) -> Finding:
     """
     if not (clocks.learned & clocks.timed.present).any():
         return Finding(0)
-    trace, program, recovered = clocks.trace, clocks.execution.program_order, clocks.execution.happens_before.recovered
+    trace = clocks.trace
+    program = clocks.execution.program_order
+    recovered = clocks.execution.happens_before.recovered
     if recovered and not trace.is_kind(Kind.SEND, Kind.RECEIVE).any():
         certain = possible = recovered.contradictions
     else:
         certain = possible = Contradictions.of(trace, program, np.ones(len(Kind), np.bool_))
     if len(possible.rows):
         certain = Contradictions.of(trace, program, clocks.convention.must)
-    known, doubtful = Contradicted.of(clocks, certain), Contradicted.of(clocks, possible)
+    known = Contradicted.of(clocks, certain)
+    doubtful = Contradicted.of(clocks, possible)
     known = known[known.other >= 0]
     groups = known[~known.follows].per("process", "component")
-    following, undecided = len(known) - len(groups), difference(doubtful[~doubtful.follows].at, known.at)
+    following = len(known) - len(groups)
+    undecided = difference(doubtful[~doubtful.follows].at, known.at)
     return Finding(
         clocks.timed.count - len(undecided),
         groups,
@@ -481,19 +510,28 @@ def check_contradictions(clocks: VectorClocks) -> Finding:
 
 def _violation(clocks: VectorClocks, group: Contradicted) -> Violation:
     """Describes the first contradiction between one process and another."""
-    trace, row, other, known = clocks.trace, int(group.at[0]), int(group.other[0]), int(group.component[0])
+    trace = clocks.trace
+    row = int(group.at[0])
+    other = int(group.other[0])
+    known = int(group.component[0])
     every = range(trace.components)
     mine, theirs = (clocks.entries(np.full(len(every), r), np.array(every)).tolist() for r in (row, other))
-    name, here, there = trace.processes, clocks.event(row), clocks.event(other)
+    name = trace.processes
+    here = clocks.event(row)
+    there = clocks.event(other)
     lacks = [c for c in every if theirs[c] > mine[c]]
     if lacks:
-        code, c, facts = MISSING_MERGE, lacks[0], {"recorded": mine[lacks[0]], "expected": theirs[lacks[0]]}
+        code = MISSING_MERGE
+        c = lacks[0]
+        facts = {"recorded": mine[lacks[0]], "expected": theirs[lacks[0]]}
         sentence = (
             f"{here} counts {count(mine[known], 'event')} of {name[known]}, so it follows {there}. But {there} counts "
             f"{count(theirs[c], 'event')} of {name[c]}, and {here} counts only {mine[c]}."
         )
     else:
-        code, c, facts = FROM_THE_FUTURE, int(trace.process[row]), {"recorded": theirs[trace.process[row]]}
+        code = FROM_THE_FUTURE
+        c = int(trace.process[row])
+        facts = {"recorded": theirs[trace.process[row]]}
         sentence = f"The clocks of {here} and {there} each include the other event, so neither can have happened first."
     account = Account(sentence, [other], {"component": name[c], **facts})
     return clocks.report(code, account, row, len(group) - 1)

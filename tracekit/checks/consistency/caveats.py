@@ -41,7 +41,8 @@ def add_caveats(execution: Execution, result: CheckResult) -> CheckResult:
 
 
 def _operation_at(execution: Execution, event: str) -> int:
-    operations, row = execution.operations, execution.trace.find(event)
+    operations = execution.operations
+    row = execution.trace.find(event)
     return int(np.argmax((operations.completion == row) | (operations.invoke == row)))
 
 
@@ -49,8 +50,10 @@ def _missing_line(execution: Execution, violation: Violation) -> str:
     """The call whose invocation, if it were recorded, could make the last response right; empty if there is none."""
     if transactional(execution) or (history := execution.derive(history_of)).choice is None:
         return "a transaction that wrote what was read" if violation.anomaly in UNWRITTEN else ""
-    a, culprit = history.actions, _operation_at(execution, violation.events[-1].event)
-    entries, where = np.flatnonzero(a.operation == culprit), history.object_name(culprit)
+    a = history.actions
+    culprit = _operation_at(execution, violation.events[-1].event)
+    entries = np.flatnonzero(a.operation == culprit)
+    where = history.object_name(culprit)
     if not len(entries) or history.model.name in SELF_CONTAINED_MODELS:
         return ""
     expected = int(a.equals[entries[0]])
@@ -76,11 +79,13 @@ def _clocks(execution: Execution, violation: Violation) -> str:
 
 def _smallest_margin(execution: Execution, violation: Violation) -> int | None:
     """The shortest time between two operations of different clients that the witness orders by the clock."""
-    operations, margins = execution.operations, []
+    operations = execution.operations
+    margins = []
     for edge in violation.edges:
         if code_of(edge.reason) is Link.REAL_TIME or violation.anomaly.endswith("-realtime"):
             one, other = (_operation_at(execution, event) for event in (edge.start, edge.end))
-            end, start = int(operations.end[[one, other]].min()), int(operations.start[[one, other]].max())
+            end = int(operations.end[[one, other]].min())
+            start = int(operations.start[[one, other]].max())
             if operations.process[one] != operations.process[other] and BEGINNING < end < start < NEVER:
                 margins.append(start - end)
     return min(margins, default=None)

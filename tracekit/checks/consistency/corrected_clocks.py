@@ -52,13 +52,16 @@ def judge_with_corrected_clocks(
 
 def correct_clocks(execution: Execution) -> tuple[Execution, Execution | None, int] | None:
     """The run with corrected times, first with the slack as its skew, then with shortened calls; and the slack."""
-    trace, operations, offsets = execution.trace, execution.operations, offsets_of(execution.happens_before)
+    trace = execution.trace
+    operations = execution.operations
+    offsets = offsets_of(execution.happens_before)
     clients = unique(operations.process).astype(np.int64)
     corrections = None if offsets is None else offsets.corrections(clients)
     column = trace.get("time_ns")
     if corrections is None or column is None:
         return None
-    offset, slack = np.zeros(len(trace.processes), np.int64), corrections[1]
+    offset = np.zeros(len(trace.processes), np.int64)
+    slack = corrections[1]
     offset[clients] = corrections[0]
 
     def with_times(times: Int64, skew_ns: int) -> Execution:
@@ -68,7 +71,8 @@ def correct_clocks(execution: Execution) -> tuple[Execution, Execution | None, i
 
     times = column.values - offset[trace.process]
     lenient = with_times(times, slack)
-    corrected, shortened = lenient.operations, times.copy()
+    corrected = lenient.operations
+    shortened = times.copy()
     ended = corrected.end != NEVER
     shortened[corrected.completion[ended]] = np.maximum(corrected.end[ended] - slack, corrected.start[ended])
     return lenient, with_times(shortened, 0) if _can_shorten(corrected, slack) else None, slack
@@ -77,7 +81,9 @@ def correct_clocks(execution: Execution) -> tuple[Execution, Execution | None, i
 def _can_shorten(operations: Operations, slack: int) -> bool:
     """Whether no call that is shorter than the slack may precede another client's call that began no later than it."""
     order = order_by(operations.start)
-    start, end, process = operations.start[order], operations.end[order], operations.process[order]
+    start = operations.start[order]
+    end = operations.end[order]
+    process = operations.process[order]
     short = np.flatnonzero((end != NEVER) & (end - slack < start))
     low, high = (np.searchsorted(start, times[short], "right") for times in (end - slack, start))
     turns = np.cumsum(np.append(0, process[1:] != process[:-1]))

@@ -21,7 +21,8 @@ def adjacency(nodes: int, tail: NDArray[Any], label: NDArray[Any], work: int = 0
 
     work: the size of the whole task, if that is larger; see `kernels`.
     """
-    first, labels = np.zeros(nodes + 1, np.int32), np.empty(len(tail), np.int32)
+    first = np.zeros(nodes + 1, np.int32)
+    labels = np.empty(len(tail), np.int32)
     kernels("graphs", work=max(work, 4 * len(tail))).by_tail(narrow(tail), narrow(label), first, labels)
     return first, labels
 

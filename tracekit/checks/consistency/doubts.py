@@ -59,8 +59,9 @@ ALWAYS = -(2**63)
 MIN_NEW_VALUES = 3
 """If events are known to be missing, so many writes must have avoided an earlier value to show that all writes do."""
 
-MAX_RELAXED, RELAXED_BUDGET_S = 8, 2.0
-"""How many unclear operations a search may treat as open, and its budget."""
+# How many unclear operations a search may treat as open, and its budget.
+MAX_RELAXED = 8
+RELAXED_BUDGET_S = 2.0
 
 
 @immutable_value
@@ -87,7 +88,9 @@ def _matters(field: str) -> bool:
 
 def doubts_of(execution: Execution) -> Doubts:
     """Collects the gaps that affect the clients. Use it through `execution.derive`."""
-    trace, operations, time = execution.trace, execution.operations, _event_times(execution)
+    trace = execution.trace
+    operations = execution.operations
+    time = _event_times(execution)
     gaps = execution.derive(Gaps)
     clients = {trace.processes[code]: int(code) for code in unique(operations.process)}
 
@@ -146,15 +149,18 @@ def _last_times(trace: Trace, time: Int64) -> Int64:
 
 def _skipped_rows_are_halves(execution: Execution) -> bool:
     """Whether each skipped row is accounted for by an operation that lacks its invocation or its completion."""
-    trace, operations = execution.trace, execution.operations
+    trace = execution.trace
+    operations = execution.operations
     if _skips_fields(trace) or not (operations.invoke >= 0).any():
         return False
     if trace.outline:  # A part has only some of the operations, but counts all skipped rows.
         return False
     shapes = [shape for account in trace.accounts for shape in account.shapes if shape.fields]
     skipped = max(trace.set_aside.count_of(SkipKind.UNREADABLE), sum(shape.count for shape in shapes))
-    order, halves = execution.program_order, (operations.invoke < 0) | (operations.completion < 0)
-    rows, process = operations.row[halves], operations.process[halves]
+    order = execution.program_order
+    halves = (operations.invoke < 0) | (operations.completion < 0)
+    rows = operations.row[halves]
+    process = operations.process[halves]
     # A log may begin or end in the middle of a call without having lost a line.
     inner = (order.index[rows] > 0) & (order.starts[process] + order.index[rows] + 1 < order.starts[process + 1])
     return skipped == np.count_nonzero(inner)
@@ -166,7 +172,8 @@ def _skips_fields(trace: Trace) -> bool:
 
 def _first_seen_in_a_call(execution: Execution) -> list[str]:
     """The clients whose first recorded operation lacks its invocation, although they record the later ones."""
-    trace, operations = execution.trace, execution.operations
+    trace = execution.trace
+    operations = execution.operations
     headless = np.flatnonzero(operations.invoke < 0)
     if len(headless) in (0, len(operations)):
         return []
@@ -181,7 +188,9 @@ def _gaps_with_room(execution: Execution) -> Int64:
 
     A single missing event cannot, if the client was in the middle of a call.
     """
-    trace, operations, order = execution.trace, execution.operations, execution.program_order
+    trace = execution.trace
+    operations = execution.operations
+    order = execution.program_order
     rows = execution.derive(Gaps).rows_after_gap
     rows = rows[isin(trace.process[rows], operations.process)]
     if not len(rows) or not (operations.invoke >= 0).any():
@@ -211,7 +220,8 @@ def _unclosed_log(execution: Execution) -> Statement | None:
 
     One file without times is no such log: its lines are taken to be in the order of their events.
     """
-    trace, gaps = execution.trace, execution.derive(Gaps)
+    trace = execution.trace
+    gaps = execution.derive(Gaps)
     unclosed = {trace.processes[code] for code in unique(execution.operations.process)} - trace.closed
     if gaps.marked_complete or not unclosed:
         return None
@@ -223,15 +233,18 @@ def _unclosed_log(execution: Execution) -> Statement | None:
 
 def _unrecorded_sends(execution: Execution, time: Int64) -> Iterator[tuple[Statement, int]]:
     """The gap that shows if others received a message which is missing from a client's log."""
-    trace, peer = execution.trace, execution.trace.get("peer")
+    trace = execution.trace
+    peer = execution.trace.get("peer")
     if peer is None or peer.texts is None or not trace.is_kind(Kind.RECEIVE).any():
         return
-    messages, whole = execution.messages, execution.derive(Gaps).declared_whole
+    messages = execution.messages
+    whole = execution.derive(Gaps).declared_whole
     clients = {trace.processes[code]: code for code in unique(execution.operations.process).tolist()}
     codes = [-1 if name in whole else clients.get(name, -1) for name in peer.texts.to_pylist()]
     rows = np.append(messages.orphans, messages.nameless[1])
     sender = np.array([*codes, -1])[np.where(peer.present[rows], peer.values[rows], -1)]
-    rows, sender = rows[sender >= 0], sender[sender >= 0]
+    rows = rows[sender >= 0]
+    sender = sender[sender >= 0]
     if not len(rows):
         return
     ended = _last_times(trace, time)[sender]
@@ -240,7 +253,8 @@ def _unrecorded_sends(execution: Execution, time: Int64) -> Iterator[tuple[State
     lost = np.where(isin(sender, trace.process[trace.is_kind(Kind.SEND)]), isin(rows, messages.orphans), later)
     if lost.any():
         first = int(lost.argmax())
-        who, receive = trace.processes[sender[first]], trace.event(int(rows[first]))
+        who = trace.processes[sender[first]]
+        receive = trace.event(int(rows[first]))
         sentence = f"the log of {who} lacks the send of the message received at {receive}"
         yield _events_missing(sentence), int(np.where(later, ended, ALWAYS)[lost].min())
 
@@ -251,7 +265,8 @@ def _absent_clients(execution: Execution) -> list[str]:
     A process that a client talks to is a server and does not count. For registers, an absent client matters only if
     some read returned a value that no recorded client wrote.
     """
-    trace, absent = execution.trace, execution.derive(Gaps).absent_processes
+    trace = execution.trace
+    absent = execution.derive(Gaps).absent_processes
     if absent and (peer := trace.get("peer")) is not None and peer.texts is not None:
         asked = isin(trace.process, execution.operations.process) & peer.present
         absent -= {peer.text(code) for code in unique(peer.values[asked])}
@@ -268,7 +283,8 @@ def _absent_clients(execution: Execution) -> list[str]:
 
 def _prefix_before_gaps(execution: Execution, since: int) -> Trace | None:
     """The part of the trace before the first gap; None if the times do not tell which part that is."""
-    trace, time = execution.trace, _event_times(execution)
+    trace = execution.trace
+    time = _event_times(execution)
     skew = execution.derive(history_of).skew
     if since == ALWAYS or skew is None or (transactional(execution) and (execution.operations.invoke < 0).all()):
         return None
@@ -299,7 +315,8 @@ class _WithUnknownWrites(History):
     @cached_property
     def actions(self) -> Actions:
         """What each operation does, except that it expects only values which recorded operations tried to write."""
-        a, key = History(self.execution, self.choice, self.undeclared).actions, self.keys[0]
+        a = History(self.execution, self.choice, self.undeclared).actions
+        key = self.keys[0]
         assert a.given is not None, "registers are guarded assignments"
         known = isin(key[a.operation] * len(a.values) + a.equals, (key * len(a.values) + a.given)[a.given > ABSENT])
         if not self.execution.derive(Gaps).skipped(_matters):  # A line that could not be read may be a delete.
@@ -312,7 +329,8 @@ class _WithUnknownWrites(History):
 
 def _with_open(execution: Execution, unclear: Bool) -> Execution:
     """The same run, in which some operations may have taken effect at any time or never."""
-    operations, relaxed = execution.operations, execution.assuming(doubts_of, execution.derive(doubts_of))
+    operations = execution.operations
+    relaxed = execution.assuming(doubts_of, execution.derive(doubts_of))
     relaxed.operations = replace(
         operations,
         outcome=np.where(unclear, Outcome.INFO, operations.outcome).astype(np.int8),
@@ -325,7 +343,8 @@ def _with_open(execution: Execution, unclear: Bool) -> Execution:
 
 def _certain_anywhere(execution: Execution, options: Options, judge: CheckFunction) -> CheckResult | None:
     """The result without everything that is unclear, and that missing operations could explain, if that can be told."""
-    history, unclear = execution.derive(history_of), execution.operations.doubtful
+    history = execution.derive(history_of)
+    unclear = execution.operations.doubtful
     if transactional(execution) or history.choice is None:
         return None
     options = replace(options, budget_s=min(options.budget_s, RELAXED_BUDGET_S)) if unclear.any() else options

@@ -36,8 +36,9 @@ FINAL = "final?"
 MAX_SUMS = 100_000
 """If a counter has more possible sums than this, any number between the smallest and the largest is accepted."""
 
-STEPS_PER_READ, STEPS_PER_ELEMENT = 2000, 10
-"""The budget steps charged for each final read, and for each element that is handled in Python."""
+# The budget steps charged for each final read, and for each element that is handled in Python.
+STEPS_PER_READ = 2000
+STEPS_PER_ELEMENT = 10
 
 MAX_LISTED = 20
 """How many reasons are listed."""
@@ -47,7 +48,8 @@ def converging(execution: Execution) -> bool:
     """Whether the recording or the workload says that a set or counter only has to converge."""
     if execution.workload:
         return execution.workload.promises == "consistency.durability"
-    f, final = execution.trace.get("f"), execution.trace.get(FINAL)
+    f = execution.trace.get("f")
+    final = execution.trace.get(FINAL)
     if final is None and (f is None or f.texts is None or "broadcast" not in f.texts.to_pylist()):
         return False
     choice = execution.derive(history_of).choice
@@ -61,7 +63,8 @@ def judge_converging(execution: Execution, options: Options) -> CheckResult:
         return CheckResult(reasons=(history.undeclared or why_none(history.operations)[0],))
     subhistories = split_by_key(history)
     if len(unclear := np.append(subhistories.actions.malformed, subhistories.actions.lost)):
-        some, first = count(len(unclear), "operation"), history.event(unclear.min())
+        some = count(len(unclear), "operation")
+        first = history.event(unclear.min())
         why = f"{some} that the model {history.model.name} cannot read (first: {first})"
         return CheckResult(reasons=(Statement(Why.UNSUPPORTED, why),))
     if history.model.name == "bag":
@@ -81,8 +84,10 @@ def judge_converging(execution: Execution, options: Options) -> CheckResult:
 
 def _why_vacuous(subhistories: Subhistories) -> Statement | None:
     """The reason if no element could have been lost. A counter's final read can be wrong even without updates."""
-    calls, history = subhistories.calls, subhistories.history
-    names, answered = np.array(calls.functions)[calls.function], calls.answered != UNANSWERED
+    calls = subhistories.calls
+    history = subhistories.history
+    names = np.array(calls.functions)[calls.function]
+    answered = calls.answered != UNANSWERED
     if history.model.name == "counter" or (answered & isin(names, ("add", "enqueue"))).any():
         return why_no_real_time(history.operations)
     if np.count_nonzero(answered & (calls.answered != ABSENT)) > 1:
@@ -92,7 +97,10 @@ def _why_vacuous(subhistories: Subhistories) -> Statement | None:
 
 def _final_reads(subhistories: Subhistories, final: Column | None, budget: Budget) -> tuple[list[Broken], CheckResult]:
     history = subhistories.history
-    broken, compared, left, unproven = list[Broken](), 0, 0, False
+    broken: list[Broken] = []
+    compared = 0
+    left = 0
+    unproven = False
     for _, part in each_key(subhistories):
         reads = np.flatnonzero(_are(part, "read") & (part.calls.answered != UNANSWERED))
         if final is None:
@@ -113,7 +121,8 @@ def _final_reads(subhistories: Subhistories, final: Column | None, budget: Budge
             elif history.skew is None:
                 unproven = unproven or judge.violation(part, read) is not None
     which = "the read that started last" if final is None else "those that are marked final"
-    reasons, tried = [], []
+    reasons = []
+    tried = []
     if left:
         reasons.append(budget.spent.reworded(f"{count(left, 'final read')} not checked: {budget.spent}"))
         tried.append(f"--check consistency.durability --budget {max(10 * budget.seconds, 600):g}s")
@@ -140,7 +149,9 @@ def _are(subhistories: Subhistories, name: str) -> Bool:
 
 def _allow_for_skew(subhistories: Subhistories, entry: int) -> Subhistories:
     """Widens the operations of all other clients by the skew, so that they can be compared with one operation."""
-    a, skew, process = subhistories.actions, subhistories.history.skew, subhistories.history.operations.process
+    a = subhistories.actions
+    skew = subhistories.history.skew
+    process = subhistories.history.operations.process
     if skew == 0:
         return subhistories
     own = process[a.operation] == process[a.operation[entry]]
@@ -158,16 +169,22 @@ def _drains(subhistories: Subhistories) -> tuple[list[Broken], CheckResult]:
 
 def _queue(subhistories: Subhistories) -> Iterator[Broken | Statement]:
     """Finds elements that were dequeued but never enqueued, or never dequeued. A statement is a reason for UNKNOWN."""
-    a, calls, history = subhistories.actions, subhistories.calls, subhistories.history
-    names, unanswered = np.array(calls.functions)[calls.function], calls.answered == UNANSWERED
-    put, took = names == "enqueue", isin(names, ("dequeue", "receive"))
+    a = subhistories.actions
+    calls = subhistories.calls
+    history = subhistories.history
+    names = np.array(calls.functions)[calls.function]
+    unanswered = calls.answered == UNANSWERED
+    put = names == "enqueue"
+    took = isin(names, ("dequeue", "receive"))
     got = took & ~unanswered & (calls.answered != ABSENT)
     for entry in np.flatnonzero(got & ~isin(calls.answered, calls.given[put])).tolist():
-        who, element = history.client(a.operation[entry]), calls.values.text(int(calls.answered[entry]))
+        who = history.client(a.operation[entry])
+        element = calls.values.text(int(calls.answered[entry]))
         yield broken_by(
             subhistories, "never-inserted", f"{who} dequeued {element}, but nobody had enqueued it.", [entry]
         )
-    left, missing = Counter(calls.answered[got].tolist()), []
+    left = Counter(calls.answered[got].tolist())
+    missing = []
     for entry in sorted(np.flatnonzero(put & ~unanswered).tolist(), key=a.end.item):
         left[code := calls.given.item(entry)] -= 1
         missing += [entry] if left[code] < 0 else []
@@ -208,7 +225,10 @@ class _Set:
     """
 
     def __init__(self, subhistories: Subhistories, reads: Int64, budget: Budget) -> None:
-        self.subhistories, self.reads, self.budget, calls = subhistories, reads, budget, subhistories.calls
+        self.subhistories = subhistories
+        self.reads = reads
+        self.budget = budget
+        calls = subhistories.calls
         removed = set(calls.given[_are(subhistories, "remove")].tolist())
         adds = np.flatnonzero(_are(subhistories, "add"))[::-1]
         pairs = zip(calls.given[adds].tolist(), adds.tolist(), strict=True)
@@ -227,7 +247,8 @@ class _Set:
     @cached_property
     def readers(self) -> dict[str, Int64]:
         """For each element that some final read lacks, the reads that returned it. Each read is parsed once."""
-        calls, readers = self.subhistories.calls, defaultdict[str, list[int]](list)
+        calls = self.subhistories.calls
+        readers = defaultdict[str, list[int]](list)
         absent = set[str]().union(*map(self.absent_from, self.reads.tolist()))
         for read in np.flatnonzero(_are(self.subhistories, "read") & (calls.answered != UNANSWERED)).tolist():
             for element in absent.intersection(calls.values.members(int(calls.answered[read]))):
@@ -248,7 +269,9 @@ class _Set:
 
         subhistories: the set's operations, with the times to go by.
         """
-        a, history, absent = subhistories.actions, subhistories.history, self.absent_from(read)
+        a = subhistories.actions
+        history = subhistories.history
+        absent = self.absent_from(read)
         if not absent:
             return None
         before = a.end < a.start[read]
@@ -256,7 +279,8 @@ class _Set:
         lost = [text for text in absent if before[self.added[text]] or self.last_seen(text, before)]
         if not lost:
             return None
-        who, where = history.who(a.operation[read]), subhistories.name(0)
+        who = history.who(a.operation[read])
+        where = subhistories.name(0)
         how = f"had been {'acknowledged' if before[self.added[lost[0]]] else 'read earlier'}"
         which = _some(lost)
         clause = f"{which}, which {how}" if len(lost) == 1 else f"{len(lost)} elements that {how}: {which}"
@@ -275,11 +299,13 @@ class _Counter:
     """
 
     def __init__(self, subhistories: Subhistories, budget: Budget) -> None:
-        calls, declared = subhistories.calls, subhistories.history.choice_or_default.initial
+        calls = subhistories.calls
+        declared = subhistories.history.choice_or_default.initial
         codes, of = factorize(calls.given)
         amounts = np.array([1 if code == ABSENT else calls.values.value(code) for code in codes.tolist()], np.int64)
         self.by = amounts[of] * np.where(_are(subhistories, "decrement"), -1, ~_are(subhistories, "read"))
-        self.initial, self.budget = 0 if declared in (None, "any") else int(str(declared)), budget
+        self.initial = 0 if declared in (None, "any") else int(str(declared))
+        self.budget = budget
 
     def subset_sums(self, amounts: Int64) -> Int64 | None:
         """The sums of all subsets, ascending; None if there are `MAX_SUMS` or more."""
@@ -293,7 +319,8 @@ class _Counter:
                 sums = union(sums, sums + bundle * amount)
                 if len(sums) >= MAX_SUMS:
                     return None
-                copies, bundle = copies - bundle, 2 * bundle
+                copies = copies - bundle
+                bundle = 2 * bundle
         return sums
 
     def violation(self, subhistories: Subhistories, read: int) -> Broken | None:
@@ -301,9 +328,12 @@ class _Counter:
 
         subhistories: the counter's operations, with the times to go by.
         """
-        a, calls, by = subhistories.actions, subhistories.calls, self.by
+        a = subhistories.actions
+        calls = subhistories.calls
+        by = self.by
         answer: Any = calls.values.value(int(calls.answered[read]))
-        done, open_ = a.end < a.start[read], (a.end >= a.start[read]) & (a.start <= a.end[read])
+        done = a.end < a.start[read]
+        open_ = (a.end >= a.start[read]) & (a.start <= a.end[read])
         total = int(by[done].sum()) + self.initial
         updates = np.flatnonzero(done & ~_are(subhistories, "read"))
         if answer is None:  # The counter may not exist before its first update.

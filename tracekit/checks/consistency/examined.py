@@ -8,7 +8,8 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.history.operations import BEGINNING, Operations, Outcome
 
-MILLISECOND, MINUTE = 10**6, 60 * 10**9
+MILLISECOND = 10**6
+MINUTE = 60 * 10**9
 
 FINER_TIMES = "record more precise times, or an index that numbers the events in order"
 
@@ -20,7 +21,8 @@ def nothing_examined(sentence: str) -> Statement:
 
 def why_no_response(operations: Operations, otherwise: str) -> Statement:
     """The reason for a check that found no response to judge. otherwise: the reason if some operations succeeded."""
-    failed, total = int((operations.outcome == Outcome.FAIL).sum()), len(operations)
+    failed = int((operations.outcome == Outcome.FAIL).sum())
+    total = len(operations)
     if (operations.outcome == Outcome.OK).any():
         return nothing_examined(otherwise)
     if not failed:
@@ -36,7 +38,9 @@ def why_no_real_time(operations: Operations) -> Statement | None:
     are whole minutes, or if they are whole milliseconds and most calls take no time.
     """
     done = (operations.outcome == Outcome.OK) & (operations.start != BEGINNING)
-    start, end, process = operations.start[done], operations.end[done], operations.process[done]
+    start = operations.start[done]
+    end = operations.end[done]
+    process = operations.process[done]
     timed = operations.real_time.column in ("time_ns", "true_time_ns")
     if not timed or not len(start) or end.min() < start.max() or (process == process[0]).all():
         return None

@@ -133,13 +133,16 @@ def broken_by(
     breaks: the entry whose completion reveals the violation; -1 for the one that ended last.
     ties: the edges of the witness. By default there is one wherever an operation ended before another began.
     """
-    a, history, shown = subhistories.actions, subhistories.history, tuple(core)
+    a = subhistories.actions
+    history = subhistories.history
+    shown = tuple(core)
     if ties is None:
         ties = [(one, other, BEFORE) for one in shown for other in shown if a.end[one] < a.start[other]]
     if breaks < 0:
         breaks = max((e for e in shown if a.end[e] != NEVER), key=lambda e: int(a.end[e]), default=shown[-1])
     tied = [(a.operation[one], a.operation[other], reason) for one, other, reason in ties]
-    operation, others = int(a.operation[breaks]), a.operation[[e for e in shown if e != breaks]].tolist()
+    operation = int(a.operation[breaks])
+    others = a.operation[[e for e in shown if e != breaks]].tolist()
 
     def describe(budget: Budget) -> Violation:
         return history.violation(anomaly, text, operation, others, tied, history.facts(operation) | dict(facts or {}))

@@ -94,7 +94,8 @@ class History:
 
     def row(self, operation: Operation, completed: bool = False) -> int:
         """The row of the invocation or of the completion. If that one is missing, the row of the other."""
-        invoke, completion = int(self.operations.invoke[operation]), int(self.operations.completion[operation])
+        invoke = int(self.operations.invoke[operation])
+        completion = int(self.operations.completion[operation])
         return completion if completion >= 0 and (completed or invoke < 0) else invoke
 
     def event(self, operation: Operation, completed: bool = False) -> str:
@@ -199,7 +200,9 @@ class History:
 
     def does(self, operation: Operation, past: bool = False) -> str:
         """A verb phrase, such as ``writes 3 to x`` or ``wrote 3 to x``."""
-        f, place, outcome = self.call(operation), self.object_name(operation), self.operations.outcome[operation]
+        f = self.call(operation)
+        place = self.object_name(operation)
+        outcome = self.operations.outcome[operation]
         if f == "cas" and self.model.make is None:
             old, new = self._pair(operation)
             if outcome == Outcome.FAIL or self.answer(operation) in ("false", "0"):
@@ -220,7 +223,9 @@ class History:
 
     def brief(self, operation: Operation) -> str:
         """A short label for a picture: ``write 3``, ``read → 3`` or ``cas 1 2``."""
-        f, given, answer = self.call(operation), self.given(operation), self.answer(operation)
+        f = self.call(operation)
+        given = self.given(operation)
+        answer = self.answer(operation)
         answering = f in DESCRIBED_BY_RESULT
         has_argument = not answering and (given != "nil" or f in VERBS)
         call = self.spelled(operation) + (f" {given}" if has_argument else "")
@@ -241,8 +246,10 @@ class History:
 
         anomaly: the name to report, if the model has its own.
         """
-        operations, (key, _) = self.operations, self.keys
-        invoked, returned = operations.invoked, operations.returned
+        operations = self.operations
+        key, _ = self.keys
+        invoked = operations.invoked
+        returned = operations.returned
         assert invoked is not None and returned is not None, "values were read"
         same = invoked.present & (invoked.values == returned.values[read]) & (key == key[read])
         writes = np.flatnonzero(same & returned.present[read] & self._stores_argument())
@@ -250,13 +257,17 @@ class History:
         # A failed write that began after the read had ended cannot be what the read saw.
         refused = operations.outcome[writes] == Outcome.FAIL
         in_time = self.skew is None or operations.start[writes] <= int(operations.end[read]) + self.skew
-        failed, writes = writes[refused & in_time], writes[~refused]
-        others, ties, name = [*failed[:1], *writes][:1], list[Tie](), "unwritten-value"
+        failed = writes[refused & in_time]
+        writes = writes[~refused]
+        others = [*failed[:1], *writes][:1]
+        ties: list[Tie] = []
+        name = "unwritten-value"
         if len(failed):
             text = f"although {self.name(failed[0])} had failed"
             ties = [(failed[0], read, READS_FROM)]
         elif others:
-            text, name = f"but {self.who(others[0])} did not write it until later", "read-before-write"
+            text = f"but {self.who(others[0])} did not write it until later"
+            name = "read-before-write"
             ties = [(read, others[0], BEFORE)]
         else:
             text = "but no recorded operation wrote it"
@@ -285,7 +296,8 @@ class History:
         An operation that ended no later than the culprit is shown at its completion. One that was still open is shown
         at its invocation, and so is a write that was read before it completed.
         """
-        start, end = self.operations.start, self.operations.end
+        start = self.operations.start
+        end = self.operations.end
         over = end[culprit]
         shown = {int(o): bool(end[o] <= over) and end[o] != NEVER for o in (*others, culprit)}
         tied = [(int(one), int(other), reason) for one, other, reason in ties]
@@ -294,7 +306,8 @@ class History:
                 shown[write] = False
         rows = {o: self.row(o, ended) for o, ended in shown.items()}
         ordered = sorted(rows, key=lambda o: (o == culprit, int(end[o] if shown[o] else start[o]), rows[o]))
-        place, edges = {o: at for at, o in enumerate(ordered)}, []
+        place = {o: at for at, o in enumerate(ordered)}
+        edges = []
         for one, other, reason in tied:
             if reason.code is Link.REAL_TIME and place[one] > place[other]:
                 edges.append((rows[other], rows[one], BEFORE_REVERSED))
@@ -367,7 +380,8 @@ def transactional(execution: Execution) -> bool:
 
     They are if the model says so, or if they have micro-operations and the model is not that of another object.
     """
-    model, f = MODELS.get(execution.model_name or "kv"), execution.trace.get("f")
+    model = MODELS.get(execution.model_name or "kv")
+    f = execution.trace.get("f")
     has_steps = isinstance(execution.trace.columns.get("txn"), ListColumn) or (
         f is not None
         and f.texts is not None

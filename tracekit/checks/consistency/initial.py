@@ -44,7 +44,8 @@ class FirstReads:
 
     def guess(self, chosen: Bool) -> Guess:
         """The guess that the chosen keys began with these values. Unless that is inferred, nil is its alternative."""
-        a, keys = self.subhistories.actions, np.flatnonzero(chosen).tolist()
+        a = self.subhistories.actions
+        keys = np.flatnonzero(chosen).tolist()
         choice = self.subhistories.history.choice_or_default
         distinct = unique(self.values[chosen])
         value = a.values.text(int(distinct[0])) if len(distinct) == 1 else None
@@ -59,7 +60,8 @@ class FirstReads:
 
     def _are_read_early(self, chosen: Bool) -> bool:
         """Whether each key showed its value to a read that began before the key's first update had finished."""
-        a, key = self.subhistories.actions, self.subhistories.key
+        a = self.subhistories.actions
+        key = self.subhistories.key
         early = (a.equals == self.values[key]) & (a.start <= first_update_times(self.subhistories)[key])
         return bool(self.subhistories.having(early)[chosen].all())
 
@@ -73,7 +75,8 @@ def first_reads(subhistories: Subhistories, by_clock: bool = True) -> FirstReads
     values = np.maximum(infer_initial_values(subhistories, by_clock), ABSENT)
     written = (values != ABSENT) & isin(values, a.effect[a.effect != a.equals])
     if written.any() and _began_empty(subhistories, values == ABSENT):
-        values, written = np.where(written, ABSENT, values), np.zeros_like(written)
+        values = np.where(written, ABSENT, values)
+        written = np.zeros_like(written)
     return FirstReads(subhistories, values, written)
 
 
@@ -127,6 +130,7 @@ def empty_or_first_read(choice: Choice, objects: str, values: Sequence[str]) -> 
 
 def empty_or_occupied(choice: Choice, objects: str) -> Guess:
     """The default as a guess, for a violation that is gone if some objects began with a value that nobody read."""
-    evidence, declare = f"a call found a value in {objects} before any was written", choice.option(initial="VALUE")
+    evidence = f"a call found a value in {objects} before any was written"
+    declare = choice.option(initial="VALUE")
     other = Alternative("that value was there from the start", evidence, declare, reverses=(VIOLATION,))
     return assumed_empty(choice)[0].with_alternatives([other])

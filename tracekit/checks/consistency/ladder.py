@@ -115,7 +115,8 @@ def expected(model: str, check_names: Iterable[str]) -> frozenset[str]:
     TracekitError: TK301 if no check decides the model.
     """
     short = {name: name.partition(".")[2] for name in check_names if name.partition(".")[0] in FAMILIES}
-    names, rungs = frozenset(name for name in short if own_name(model) in (name, short[name])), set(short.values())
+    names = frozenset(name for name in short if own_name(model) in (name, short[name]))
+    rungs = set(short.values())
     if not names:
         raise TracekitError(
             "TK301",
@@ -143,7 +144,9 @@ def _clients_in_real_time(execution: Execution) -> bool:
     """Whether, by the clock, each operation ends strictly before its client's next one begins. O(n log n)."""
     operations = execution.operations
     order = order_by(operations.process, operations.row)
-    process, start, end = operations.process[order], operations.start[order], operations.end[order]
+    process = operations.process[order]
+    start = operations.start[order]
+    end = operations.end[order]
     same = process[1:] == process[:-1]
     return not bool((same & (end[:-1] >= start[1:]) & (end[:-1] != np.iinfo(np.int64).max)).any())
 

@@ -73,7 +73,8 @@ def why_not(execution: Execution) -> str:
         return ""
     if applies(execution):
         return _why_no_order(execution.derive(session_history))
-    called, model = sorted(recorded_functions(execution.operations)), execution.derive(history_of).model.name
+    called = sorted(recorded_functions(execution.operations))
+    model = execution.derive(history_of).model.name
     if model not in MEMORIES:
         return f"it checks reads and writes of registers, but the model of this run is {model}"
     return f"it needs both reads and writes, but the clients called only {listed(called[:6])}" if called else ""
@@ -136,21 +137,30 @@ def session_history(execution: Execution, unread: Int64 | None = None) -> Sessio
 
     unread: see `sessions_of`. Raises what `history_of` raises.
     """
-    history, trace, operations = execution.derive(history_of), execution.trace, execution.operations
-    choice, subhistories = history.choice, split_by_key(history)
-    initial, assumes, why, first = subhistories.initial, assumed_empty(history.choice_or_default), None, None
+    history = execution.derive(history_of)
+    trace = execution.trace
+    operations = execution.operations
+    choice = history.choice
+    subhistories = split_by_key(history)
+    initial = subhistories.initial
+    assumes = assumed_empty(history.choice_or_default)
+    why = None
+    first = None
     sessions = sessions_of(trace, operations, subhistories.actions, initial, unread=unread)
     if history.choice_or_default.initial is None and _may_be_initial(subhistories, sessions):
         # Sessions are often listed one after another, so the order of the lines says nothing about them.
         first = first_reads(subhistories, by_clock=operations.real_time.column is not None)
         if (unwritten := (first.values != ABSENT) & ~first.written).any():
-            initial, assumes = np.where(unwritten, first.values, ABSENT), (first.guess(unwritten),)
+            initial = np.where(unwritten, first.values, ABSENT)
+            assumes = (first.guess(unwritten),)
             sessions = sessions_of(trace, operations, subhistories.actions, initial, unread=unread)
         if (sessions.source == UNWRITTEN).any() and history.only_read:
-            why, sessions = ONLY_READS, sessions_of(trace, operations, subhistories.actions, initial, began_late=True)
+            why = ONLY_READS
+            sessions = sessions_of(trace, operations, subhistories.actions, initial, began_late=True)
     unjudged = None
     if len(sessions.unclear):
-        event, many = history.event(sessions.unclear[0]), len(sessions.unclear)
+        event = history.event(sessions.unclear[0])
+        many = len(sessions.unclear)
         where = f"{int(sessions.unclear_keys.sum())} of {len(sessions.names)} keys"
         unjudged = Statement(
             Why.UNSUPPORTED,
@@ -164,13 +174,15 @@ def session_history(execution: Execution, unread: Int64 | None = None) -> Sessio
 
 def reads_of_initial_values(history: SessionHistory) -> Int64:
     """The reads that may have seen an undeclared initial value, although the run writes that value too."""
-    first, sessions = history.first, history.sessions
+    first = history.first
+    sessions = history.sessions
     if first is None or not first.written.any():
         return np.empty(0, np.int64)
     initial = ~sessions.write & first.written[sessions.key] & (sessions.value == first.values[sessions.key])
     # A client that has written a key, or seen another value, does not go back to its initial value.
     own = factorize(sessions.session.astype(np.int64) * len(sessions.names) + sessions.key)[1]
-    moved_on, others = np.full(len(sessions), len(sessions)), np.flatnonzero(~initial)
+    moved_on = np.full(len(sessions), len(sessions))
+    others = np.flatnonzero(~initial)
     moved_on[own[others[::-1]]] = others[::-1]
     reads = np.flatnonzero(initial)
     operations: Int64 = sessions.operation[reads[reads < moved_on[own[reads]]]].astype(np.int64)
@@ -179,7 +191,9 @@ def reads_of_initial_values(history: SessionHistory) -> Int64:
 
 def _may_be_initial(subhistories: Subhistories, sessions: Sessions) -> bool:
     """Whether some read returned a value that may not have been written yet. O(n)."""
-    of, source, operations = sessions.operation, sessions.source, subhistories.history.operations
+    of = sessions.operation
+    source = sessions.source
+    operations = subhistories.history.operations
     write = np.maximum(source, 0)
     later = (operations.start[of[write]] > operations.end[of]) | (sessions.session[write] == sessions.session) & (
         write > np.arange(len(of))
@@ -198,7 +212,8 @@ def _ambiguity(history: History, sessions: Sessions) -> Statement | None:
         return None
     first = int(reads[0])
     same = (sessions.key == sessions.key[first]) & (sessions.value == sessions.value[first]) & sessions.write
-    read, times = sessions.operation[first], int(same.sum())
+    read = sessions.operation[first]
+    times = int(same.sum())
     written = "twice" if times == 2 else f"{times} times" if times > 1 else "and is also the initial value"
     return Statement(
         Why.AMBIGUOUS,
@@ -233,7 +248,9 @@ class SessionFindings:
 
 def result_of(history: SessionHistory, findings: SessionFindings, method: str, repeated: bool = False) -> CheckResult:
     """Combines what a check found with the reads of unwritten values. repeated: see `session_check`."""
-    sessions, thin, most = history.sessions, history.thin_air(), history.execution.options.listed
+    sessions = history.sessions
+    thin = history.thin_air()
+    most = history.execution.options.listed
     unwritten: list[Callable[[], Violation]] = [
         partial(history.unwritten, read, "ThinAirRead") for read in thin[:most].tolist()
     ]
@@ -315,7 +332,8 @@ def _without_reads(execution: Execution, unread: Int64) -> SessionHistory:
 def doubt_empty_start(result: CheckResult, history: SessionHistory) -> CheckResult:
     """Adds the other reading to a violation that is gone if some keys began with the values that were read first."""
     assert history.first is not None, "some value was read first"
-    subhistories, keys = history.first.subhistories, np.flatnonzero(history.first.written).tolist()
+    subhistories = history.first.subhistories
+    keys = np.flatnonzero(history.first.written).tolist()
     values = [subhistories.actions.values.text(int(history.first.values[key])) for key in keys]
     guess = empty_or_first_read(history.choice_or_default, subhistories.listed(keys), values)
     return replace(result, rests_on=(*(one for one in result.rests_on if one != guess), guess))
@@ -324,7 +342,8 @@ def doubt_empty_start(result: CheckResult, history: SessionHistory) -> CheckResu
 def _add_guess(result: CheckResult, history: SessionHistory, other: SessionHistory) -> CheckResult:
     """Adds the guessed reads-from edges to a result and its certificate."""
     reads = np.flatnonzero(history.sessions.source == AMBIGUOUS)
-    of, source = history.sessions.operation, other.sessions.source
+    of = history.sessions.operation
+    source = other.sessions.source
     certificate = result.certificate
     if certificate is not None and "omitted" not in certificate:
         matched = {history.event(of[r]): history.event(of[source[r]]) if source[r] >= 0 else None for r in reads}
@@ -346,9 +365,11 @@ def guess_reads_from(execution: Execution) -> SessionHistory:
     fits, and otherwise the next write. Use it through `execution.derive`. O(n log n).
     """
     history = execution.derive(session_history)
-    sessions, operations = history.sessions, history.operations
+    sessions = history.sessions
+    operations = history.operations
     source = sessions.source.copy()
-    reads, writes = np.flatnonzero(source == AMBIGUOUS), np.flatnonzero(sessions.write)
+    reads = np.flatnonzero(source == AMBIGUOUS)
+    writes = np.flatnonzero(sessions.write)
     values = int(sessions.value.max(initial=0)) + 1
     code = sessions.key.astype(np.int64) * values + sessions.value
     row = operations.row[sessions.operation]

@@ -75,7 +75,8 @@ class Subhistories:
 
 def split_by_key(history: History) -> Subhistories:
     """Splits a history by key. O(m log m) at worst."""
-    actions, (key, names) = history.actions, history.keys
+    actions = history.actions
+    key, names = history.keys
     # Zeros that are never written take no memory.
     key = key[actions.operation] if len(names) > 1 else np.zeros(len(actions.operation), np.int64)
     subhistories = Subhistories(history, actions, key, names, np.full(len(names), actions.initial))
@@ -96,8 +97,11 @@ def infer_initial_values(subhistories: Subhistories, by_clock: bool = True) -> I
 
     by_clock: whether times show that a read came before another client's write.
     """
-    a, key, operations = subhistories.actions, subhistories.key, subhistories.history.operations
-    size, skew = len(a.values) + 1, subhistories.history.skew
+    a = subhistories.actions
+    key = subhistories.key
+    operations = subhistories.history.operations
+    size = len(a.values) + 1
+    skew = subhistories.history.skew
     writes = np.flatnonzero((a.effect != ANY) & (a.effect != a.equals))  # A cas from 2 to 2 does not explain a 2.
     # Find the earliest write of each key and value. An append can produce any value, so it gets the last code.
     pair = key[writes] * size + np.where(a.effect == COMPUTED, size - 1, a.effect)[writes]
@@ -108,19 +112,22 @@ def infer_initial_values(subhistories: Subhistories, by_clock: bool = True) -> I
     for value in (a.equals[reads], size - 1) if len(pairs) else ():
         place = np.minimum(np.searchsorted(pairs, key[reads] * size + value), len(pairs) - 1)
         write = writes[order[first[place]]]
-        one, other = a.operation[reads], a.operation[write]
+        one = a.operation[reads]
+        other = a.operation[write]
         later = (operations.process[one] == operations.process[other]) & (
             operations.completion[one] < operations.row[other]
         )
         if skew is not None and by_clock:
             later |= a.end[reads] + skew < a.start[write]
         unwritten = pairs[place] != key[reads] * size + value
-        unseen, never = unseen & (later | unwritten), never & unwritten
+        unseen = unseen & (later | unwritten)
+        never = never & unwritten
     declared = subhistories.history.execution.derive(history_of).choice
     if declared is None or declared.initial != "any":
         unseen &= ~expect_failed_writes(subhistories)[reads]
     # A value that was never written is better evidence than one written later, since clocks may be wrong.
-    proofs, initial = np.flatnonzero(unseen), np.full(len(subhistories), ANY)
+    proofs = np.flatnonzero(unseen)
+    initial = np.full(len(subhistories), ANY)
     proofs = reads[proofs[order_by(never[proofs], -a.end[reads[proofs]])]]
     initial[key[proofs]] = a.equals[proofs]
     # These operations may have written anything.
@@ -131,7 +138,9 @@ def infer_initial_values(subhistories: Subhistories, by_clock: bool = True) -> I
 
 def expect_failed_writes(subhistories: Subhistories) -> Bool:
     """Shape (k,): operations that expect a value which a failed write had begun to store in their register."""
-    a, history, size = subhistories.actions, subhistories.history, len(subhistories.actions.values) + 1
+    a = subhistories.actions
+    history = subhistories.history
+    size = len(subhistories.actions.values) + 1
     assert a.given is not None, "registers are guarded assignments"
     failed = np.flatnonzero((history.operations.outcome == Outcome.FAIL) & (a.given > ABSENT))
     if not len(failed):
@@ -150,7 +159,8 @@ def expect_failed_writes(subhistories: Subhistories) -> Bool:
 
 def first_update_times(subhistories: Subhistories) -> Int64:
     """Shape (keys,): when the first update of each key completed, or `NEVER`."""
-    ended, change = np.full(len(subhistories), NEVER), subhistories.actions.effect != ANY
+    ended = np.full(len(subhistories), NEVER)
+    change = subhistories.actions.effect != ANY
     np.minimum.at(ended, subhistories.key[change], subhistories.actions.end[change])
     return ended
 
@@ -162,13 +172,15 @@ def without_unobserved(subhistories: Subhistories) -> Subhistories:
     value before the next write. This does not hold if an operation requires the value to *differ* from another, or
     appends to it, so those keys are left alone.
     """
-    a, key = subhistories.actions, subhistories.key
+    a = subhistories.actions
+    key = subhistories.key
     open_write = (a.end == NEVER) & (a.effect >= 0) & (a.equals == ANY)
     if not open_write.any():
         return subhistories
     delicate = subhistories.having((a.differs != ANY) | (a.effect == COMPUTED))
     size = max(len(a.values), 1)
-    looking, either = a.equals != ANY, a.or_equals != ANY
+    looking = a.equals != ANY
+    either = a.or_equals != ANY
     wanted = unique(np.concatenate([(key * size + a.equals)[looking], (key * size + a.or_equals)[either]]))
     unread = open_write & ~delicate[key] & ~isin(key * size + a.effect, wanted)
     return select_entries(subhistories, ~unread)
@@ -176,7 +188,8 @@ def without_unobserved(subhistories: Subhistories) -> Subhistories:
 
 def with_unknown_initial_values(subhistories: Subhistories) -> Subhistories:
     """Drops every expectation of a value that no recorded operation wrote. Use it on a part of a history."""
-    a, key = subhistories.actions, subhistories.key
+    a = subhistories.actions
+    key = subhistories.key
     size = max(len(a.values), 1)
     written = unique((key * size + a.effect)[a.effect >= 0])
     unexplained = (a.equals != ANY) & ~isin(key * size + a.equals, written)
@@ -192,7 +205,8 @@ def single_key(subhistories: Subhistories, key: int) -> Subhistories:
 
 def each_key(subhistories: Subhistories) -> Iterator[tuple[int, Subhistories]]:
     """Yields each key that has operations, with its `single_key`. O(n log n) in all."""
-    order, sizes = order_by(subhistories.key), subhistories.sizes
+    order = order_by(subhistories.key)
+    sizes = subhistories.sizes
     ends = np.cumsum(sizes)
     for key in np.flatnonzero(sizes).tolist():
         yield key, _as_only_key(select_entries(subhistories, order[ends[key] - sizes[key] : ends[key]]), key)

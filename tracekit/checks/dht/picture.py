@@ -28,7 +28,8 @@ def rings(ring: Ring, events: Sequence[int]) -> Mapping[str, Any] | None:
     ``steps`` lists the nodes at each step, in ring order. ``mark`` is the position or key in question, and ``rank`` is
     where it lies on the ring, or None if that is unknown. ``key`` says whether the mark is a key.
     """
-    asked, key = _last(ring, "dht.position", events), _last(ring, "dht.key", events)
+    asked = _last(ring, "dht.position", events)
+    key = _last(ring, "dht.key", events)
     position = int(ring.rank("dht.position")[asked]) if asked >= 0 else -1
     number = int(ring.key[key]) if key >= 0 else -1
     if position < 0 and number >= 0:
@@ -71,7 +72,8 @@ def _nodes(ring: Ring, at: int, position: int, key: int, last: bool) -> list[dic
     near = order_by(abs(states.node - position))[:MAX_NODES] if position >= 0 else np.arange(len(states))[:MAX_NODES]
     nodes = []
     for k in np.sort(near).tolist():
-        process, since = int(states.process[k]), int(states.at[k])
+        process = int(states.process[k])
+        since = int(states.at[k])
         own = stops[(ring.process[stops] == process) & (stops > since)]
         member = int(states.member[k])
         nodes.append({

@@ -22,8 +22,10 @@ from tracekit.checks.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
 POSITIONS = ("dht.node", "dht.successor", "dht.predecessor", "dht.owner", "dht.position")
-IN, OUT, MAYBE_IN = 1, 0, -1
-"""Whether a node is on the ring. One that is joining or about to leave may count as either."""
+# Whether a node is on the ring. One that is joining or about to leave may count as either.
+IN = 1
+OUT = 0
+MAYBE_IN = -1
 STATUSES = {"member": IN, "left": OUT}
 
 
@@ -176,7 +178,8 @@ class Ring(Timeline):
         node = self.rank("dht.node")
         at = np.flatnonzero(self.named("dht.state") & (node >= 0))
         at = at[order_by(node[at])]
-        successor, predecessor = self.rank("dht.successor")[at], self.rank("dht.predecessor")[at]
+        successor = self.rank("dht.successor")[at]
+        predecessor = self.rank("dht.predecessor")[at]
         status = self.texts("dht.status", lambda text: STATUSES.get(text, MAYBE_IN), at)
         unstated = ~self.present("dht.status")[at]
         member = np.where(unstated & (successor >= 0), IN, status)
@@ -189,12 +192,15 @@ class Ring(Timeline):
     @cached_property
     def inside(self) -> Stays:
         """When nodes were on the ring. If two consecutive states say so, it was also true in between."""
-        states, member = self.states, (self.states.member == IN) & self.states.known
+        states = self.states
+        member = (self.states.member == IN) & self.states.known
         again = np.append(np.diff(states.node) == 0, False)[: len(states)]
         lives_on = again & np.append(np.diff(states.incarnation) == 0, False)[: len(states)]
         goes_on = lives_on & member & np.roll(member, -1)
-        first, last = member & ~np.roll(goes_on, 1), member & ~goes_on
-        stop, later = self._next_stop(states.at), np.where(again, np.roll(states.at, -1), -1)
+        first = member & ~np.roll(goes_on, 1)
+        last = member & ~goes_on
+        stop = self._next_stop(states.at)
+        later = np.where(again, np.roll(states.at, -1), -1)
         gone = np.where(lives_on, states.at, np.where(stop <= self.last[states.process], stop, later))
         return Stays(states.at[first], states.at[last], states.node[first], states.process[first], gone[last])
 
@@ -272,7 +278,9 @@ class Ring(Timeline):
         """
         begins = np.flatnonzero(self.named(name) & (self.call >= 0))
         begins = np.append(begins[order_by(self.call[begins])], -1)
-        calls, mine, width = self.call[begins[:-1]], self.call[at], len(self.rows)
+        calls = self.call[begins[:-1]]
+        mine = self.call[at]
+        width = len(self.rows)
         latest = begins[np.searchsorted(calls * width + begins[:-1], mine * width + at) - 1]
         own = (latest >= self.begin[at]) & (self.call[latest] == mine) & (mine >= 0)
         first, end = (np.searchsorted(calls, mine, side) for side in ("left", "right"))
@@ -282,7 +290,9 @@ class Ring(Timeline):
     def lookups(self) -> Lookups:
         """Lookups that found a node. One whose start is not recorded may have begun when its process did."""
         at = np.flatnonzero(self.named("dht.found"))
-        began, position, process = self.call_start("dht.lookup", at), self.rank("dht.position"), self.process[at]
+        began = self.call_start("dht.lookup", at)
+        position = self.rank("dht.position")
+        process = self.process[at]
         # Another process may have used the same number for a different lookup.
         recorded = (began >= 0) & ((position[began] < 0) | (position[began] == position[at]))
         bounded = (
@@ -298,8 +308,10 @@ class Ring(Timeline):
         at = np.flatnonzero(self.named("dht.store") & (position >= 0))
         at = at[isin(self.process[at], self.states.process)]
         began = self.call_start("dht.rebalance", at)
-        at, began = at[began >= 0], began[began >= 0]
-        host, nodes = self.process[at], self.final
+        at = at[began >= 0]
+        began = began[began >= 0]
+        host = self.process[at]
+        nodes = self.final
         width = len(self._ranks) + 1
         own = np.sort(nodes.process * width + nodes.node)
         slot = np.searchsorted(own, host * width + position[at])
@@ -342,7 +354,8 @@ class Ring(Timeline):
     @cached_property
     def failed(self) -> Int64:
         """Shape (copies,): the event at which the host lost the copy in a failure; -1 if it did not."""
-        copies, resets = self.copies, np.append(self.resets, len(self.rows))
+        copies = self.copies
+        resets = np.append(self.resets, len(self.rows))
         after = resets[np.searchsorted(resets, copies.at)]
         return np.where(copies.held & (after <= self.last[copies.process]), after, -1)
 
@@ -391,7 +404,8 @@ class Ring(Timeline):
     def unseen(self) -> int:
         """How many hosts may hold keys without a record of it."""
         known = unique(self.states.process)
-        stored, keyed = self.named("dht.store"), self.key >= 0
+        stored = self.named("dht.store")
+        keyed = self.key >= 0
         records = self.records_in_run(lambda run: run.named("dht.store") & (run.key >= 0))
         silent = ~self.recorded_to_end | ~records | self.shows(stored & ~keyed)
         silent = silent[known] & ~self.gone[known]

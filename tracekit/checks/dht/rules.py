@@ -38,7 +38,8 @@ def on_the_way(nodes: Stays, start: Int64, end: Int64) -> tuple[Int64, Int64]:
 
     Indices past the last node wrap around to the first.
     """
-    low, high = np.searchsorted(nodes.node, start), np.searchsorted(nodes.node, end)
+    low = np.searchsorted(nodes.node, start)
+    high = np.searchsorted(nodes.node, end)
     return low, np.where(end < start, high + len(nodes), high)
 
 
@@ -51,7 +52,9 @@ def on_the_way(nodes: Stays, start: Int64, end: Int64) -> tuple[Int64, Int64]:
 )  # fmt: skip
 def lookup(ring: Ring) -> Finding:
     """A lookup finds the successor of its position, counting each node as it was at some time during the lookup."""
-    calls, nodes, gone = ring.lookups, ring.inside, ring.outside
+    calls = ring.lookups
+    nodes = ring.inside
+    gone = ring.outside
     judged = (calls.position >= 0) & (calls.node >= 0)
     absent, skipped, answers = *np.full((2, len(calls)), -1), answer(True, judged & calls.among(ring.states, "node"))
     case, span = calls.join(gone, "node")
@@ -66,8 +69,10 @@ def lookup(ring: Ring) -> Finding:
         answers[left[there == MAYBE]] = MAYBE
 
     def describe(i: int) -> Violation:
-        at, began = int(calls.at[i]), int(calls.began[i])
-        position, owner = ring.value("dht.position", at), ring.value("dht.owner", at)
+        at = int(calls.at[i])
+        began = int(calls.began[i])
+        position = ring.value("dht.position", at)
+        owner = ring.value("dht.owner", at)
         other = int(nodes.at[skipped[i]] if skipped[i] >= 0 else gone.at[absent[i]])
         node = f"{ring.value('dht.node', other)} of {ring.name(other)}"
         why = f"although node {node} is closer and was on the ring the whole time"
@@ -98,7 +103,8 @@ def lookup(ring: Ring) -> Finding:
 @dht_rule("dht.ring", "node", "dht.node", "dht.successor", applies=occurs("dht.state"), selects=("dht.state",))
 def one_ring(ring: Ring) -> Finding:
     """Once the ring is settled, every node's successor is the next node."""
-    nodes, final = ring.members, ring.final
+    nodes = ring.members
+    final = ring.final
     following = nodes[np.roll(np.arange(len(nodes)), -1)]
     right = nodes.successor == following.node
     row = np.minimum(np.searchsorted(final.node, nodes.successor), len(final) - 1)
@@ -108,7 +114,9 @@ def one_ring(ring: Ring) -> Finding:
         known &= ring.recorded_to_end[among.process]
 
     def describe(i: int) -> Violation:
-        at, after, other = int(nodes.at[i]), int(following.at[i]), int(final.at[row[i]])
+        at = int(nodes.at[i])
+        after = int(following.at[i])
+        other = int(final.at[row[i]])
         node, successor, missed = (ring.value("dht.node", p) for p in (at, other, after))
         gone = final.node[row[i]] not in nodes.node
         why = "which is no longer on the ring" if gone else f"skipping node {missed} of {ring.name(after)}"
@@ -137,16 +145,15 @@ def replication(ring: Ring) -> Finding:
     """Once the ring is settled, every key has its copies, or one on every host if there are fewer."""
     on_ring = ring.held[isin(ring.held.process, ring.hosts)]
     puts = ring.puts[ring.puts.among(ring.held, "key") | (ring.unseen > 0)]  # The next rule handles lost keys.
-    copies, most = (
-        _count_copies(on_ring, puts),
-        _count_copies(ring.held[~ring.gone[ring.held.process]], puts) + ring.unseen,
-    )
+    copies = _count_copies(on_ring, puts)
+    most = _count_copies(ring.held[~ring.gone[ring.held.process]], puts) + ring.unseen
     needed = np.minimum(puts.replicas, len(ring.hosts))
     answers = answer(copies >= needed, (puts.replicas >= 0) & ((copies >= needed) | (most < needed)))
     answers = unless(bool(ring.unsettled), answers)
 
     def describe(i: int) -> Violation:
-        at, key = int(puts.at[i]), ring.value("dht.key", puts.at[i])
+        at = int(puts.at[i])
+        key = ring.value("dht.key", puts.at[i])
         mine = on_ring[on_ring.key == puts.key[i]]
         names = [ring.name(event) for event in mine.at]
         dropped = ring.copies[(ring.copies.key == puts.key[i]) & ~ring.copies.held].at.tolist()[-1:]
@@ -174,9 +181,11 @@ def durability(ring: Ring) -> Finding:
     """No acknowledged key is lost if fewer of its hosts fail between two rebalancings than it has copies."""
     gone = ring.puts[~ring.puts.among(ring.held, "key")]
     key, copy = gone.join(ring.copies, "key")
-    failed, at = ring.failed[copy] >= 0, np.maximum(ring.failed, ring.copies.at)[copy]
+    failed = ring.failed[copy] >= 0
+    at = np.maximum(ring.failed, ring.copies.at)[copy]
     stored = ring.stored[ring.stored.held]
-    last_copy, end = _latest(ring, len(gone), *_copy_events(gone, stored)), _latest(ring, len(gone), key, at)
+    last_copy = _latest(ring, len(gone), *_copy_events(gone, stored))
+    end = _latest(ring, len(gone), key, at)
     repaired = (last_copy[key] >= 0) & ring.time.before(at, last_copy[key])
     failures = np.bincount(key[failed & ~repaired], minlength=len(gone))
     survives, keeper = _surviving_node(ring, last_copy, end)
@@ -185,7 +194,8 @@ def durability(ring: Ring) -> Finding:
 
     def describe(i: int) -> Violation:
         at_once = failed & ~repaired & (key == i)
-        name, who = ring.value("dht.key", gone.at[i]), [ring.name(event) for event in at[at_once]]
+        name = ring.value("dht.key", gone.at[i])
+        who = [ring.name(event) for event in at[at_once]]
         return ring.violation(
             "acknowledged-key-lost",
             f"{name} is lost. {ring.name(gone.at[i])} acknowledged it, but no host holds it anymore, although "
@@ -214,7 +224,8 @@ def _copy_events(keys: Facts, copies: Copies) -> tuple[Int64, Int64]:
 
 def _latest(ring: Ring, cases: int, case: Int64, at: Int64) -> Int64:
     """Shape (cases,): the last event of each case; -1 if it has none."""
-    latest, order = np.full(cases, -1), ring.time.in_order(at)
+    latest = np.full(cases, -1)
+    order = ring.time.in_order(at)
     latest[case[order]] = at[order]
     return latest
 
@@ -224,14 +235,16 @@ def _surviving_node(ring: Ring, start: Int64, end: Int64) -> tuple[Answers, Int6
 
     Also returns that node, as a row of `Ring.inside`.
     """
-    survives, keeper = np.full(len(start), NO), np.full(len(start), -1)
+    survives = np.full(len(start), NO)
+    keeper = np.full(len(start), -1)
     for node in range(len(ring.inside)):
         left = np.flatnonzero((survives < YES) & (start >= 0))
         if not len(left):
             break
         there = ring.throughout(ring.inside[np.full(len(left), node)], start[left], end[left])
         better = there > survives[left]
-        survives[left[better]], keeper[left[better]] = there[better], node
+        survives[left[better]] = there[better]
+        keeper[left[better]] = node
     return survives, keeper
 
 
@@ -247,7 +260,8 @@ TAIL_PROBABILITY = 1e-6
 )  # fmt: skip
 def movement(ring: Ring) -> Finding:
     """Copies move only to hosts where their keys belong."""
-    nodes, replicas = ring.inside, int(ring.puts.replicas.max(initial=-1))
+    nodes = ring.inside
+    replicas = int(ring.puts.replicas.max(initial=-1))
     moved = ring.moved[::-1].first("call", "process", "arc")  # Keys on the same arc move together.
     low, high = on_the_way(nodes, moved.position, moved.node)
     case, which = expand_ranges(low, high)
@@ -263,8 +277,10 @@ def movement(ring: Ring) -> Finding:
     answers = answer(certain < replicas, (replicas > 0) & ((certain >= replicas) | (possible < replicas)))
 
     def describe(i: int) -> Violation:
-        at, began = int(moved.at[i]), int(moved.began[i])
-        key, position = ring.value("dht.key", at), ring.value("dht.position", at)
+        at = int(moved.at[i])
+        began = int(moved.began[i])
+        key = ring.value("dht.key", at)
+        position = ring.value("dht.position", at)
         of, host = nearer(YES)
         hosts = [ring.names[p] for p in host[of == i]]
         return ring.violation(
@@ -295,7 +311,9 @@ def _measure_share(ring: Ring, replicas: int) -> dict[str, Any]:
     With n nodes, 1/n of the copies are expected to move. Hoeffding's inequality bounds the average of independent
     shares.
     """
-    moved, puts, nodes = ring.moved, ring.puts, len(ring.members)
+    moved = ring.moved
+    puts = ring.puts
+    nodes = len(ring.members)
     if not len(puts) or not len(moved) or not nodes or replicas < 1:
         return {}
     came = ring.time.before(np.full(len(ring.inside), puts.at[0]), ring.inside.at)
@@ -324,8 +342,10 @@ def load_balance(ring: Ring) -> Finding:
     held = np.bincount(ring.held.process, minlength=len(ring.names))[ring.hosts]
     if not held.sum():
         return Finding(0)
-    most, average = int(held.argmax()), float(held.mean())
-    names, share = [ring.names[p] for p in ring.hosts], float(held[most]) / average
+    most = int(held.argmax())
+    average = float(held.mean())
+    names = [ring.names[p] for p in ring.hosts]
+    share = float(held[most]) / average
     return Finding(
         len(held),
         facts={"keys": dict(zip(names, held.tolist(), strict=True)), "average": average, "largest share": share},

@@ -58,7 +58,8 @@ class Choices:
     def best(self, cost: Int64) -> Bool:
         """Shape (options,): as many of the cheapest options as each choice needs. Ties go to the first."""
         order = order_by(self.choice, cost)
-        choice, chosen = self.choice[order], np.zeros(len(order), np.bool_)
+        choice = self.choice[order]
+        chosen = np.zeros(len(order), np.bool_)
         chosen[order] = np.arange(len(order)) - np.searchsorted(choice, choice) < self.needed[choice]
         return chosen
 

@@ -31,12 +31,14 @@ class Counters:
         initial = NIL if txns.declared_initial is None else txns.declared_initial
         codes, of = factorize(np.append(steps.value, initial))
         numbers = np.array([_amount(txns, code) for code in codes.tolist()])[of]
-        self.initial, numbers = int(numbers[-1]), numbers[:-1]
+        self.initial = int(numbers[-1])
+        numbers = numbers[:-1]
         numbers[(steps.f == F.INCREMENT) & (steps.value == NIL)] = 1
         wrong = (numbers == MAX_AMOUNT) | (self.initial == MAX_AMOUNT)
         txns.skip(steps.txn[wrong], "with a counter value that is not an integer below 2^40")
         steps = replace(steps, value=numbers)[~isin(steps.key, steps.key[wrong]) & ~txns.failed[steps.txn]]
-        read, written = steps.f == F.READ, own_last(steps, steps.f == F.WRITE)
+        read = steps.f == F.READ
+        written = own_last(steps, steps.f == F.WRITE)
         own = sums(np.where(read, 0, steps.value), np.maximum(written, run_starts(steps)))
         changes = replace(steps, value=own, f=np.where(written == NONE, F.INCREMENT, F.WRITE))[~read]
         self.changes = changes[final(changes)]
@@ -54,7 +56,8 @@ class Counters:
         """The reads of counters that nobody set, and whose first read cannot be reached from 0 by increments."""
         first = self.reads[order_by(txns.end[self.reads.txn])].first("key")
         read, change = first.join(self.changes, "key")
-        changes, reader = self.changes[change], first.txn[read]
+        changes = self.changes[change]
+        reader = first.txn[read]
         begun = (txns.start[changes.txn] <= txns.committed_by[reader]) & (changes.txn != reader)
         low, high, sets = (
             np.bincount(read, begun * amount, len(first))

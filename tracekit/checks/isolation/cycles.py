@@ -74,7 +74,9 @@ def shortest(versions: Versions, decision: Decision, reported: Int64, within: Bo
     reported: reads already reported as a named anomaly.
     within: the edges of one strongly connected component, if only that is to be searched.
     """
-    txns, graph, best = versions.txns, decision.graph, dict[str, tuple[tuple[int, ...], Int64]]()
+    txns = versions.txns
+    graph = decision.graph
+    best: dict[str, tuple[tuple[int, ...], Int64]] = {}
     cyclic = (graph.scc_of_edge != NONE)[: len(graph.edges)]
     if within is not None:
         cyclic &= within
@@ -87,7 +89,8 @@ def shortest(versions: Versions, decision: Decision, reported: Int64, within: Bo
         allowed = cyclic & ((graph.edges.kind <= Kind.RW) | isin(graph.edges.kind, orders))
         for cycle in _candidates(graph, allowed, place):
             candidate = graph.edges[cycle]
-            kind, inferred = kind_of(versions, candidate), int((cycle >= decision.inferred).sum())
+            kind = kind_of(versions, candidate)
+            inferred = int((cycle >= decision.inferred).sum())
             # An inferred edge may be justified by any order, so avoiding one gains nothing.
             cost = len(ORDERS) if inferred else rank, int(_begins(candidate).sum()), inferred
             if kind not in best or cost < best[kind][0]:
@@ -166,18 +169,20 @@ def _justify(txns: Transactions, decision: Decision, cycle: Int64) -> Cycle:
 
     A cycle of commit order alone explains little, so if a read forces one of its edges, that read joins the cycle.
     """
-    all_edges, inferred = decision.graph.edges, cycle[cycle >= decision.inferred].tolist()
+    all_edges = decision.graph.edges
+    inferred = cycle[cycle >= decision.inferred].tolist()
     cycle = np.roll(cycle, -np.argmax(all_edges.kind[cycle] <= Kind.RW))
-    shown, grounds, evident = _merge_stretches(all_edges[cycle]), all_edges[:0], not inferred
+    shown = _merge_stretches(all_edges[cycle])
+    grounds = all_edges[:0]
+    evident = not inferred
     if decision.by_visibility and inferred:
         edge = max(inferred, key=lambda edge: (all_edges.head[edge] == txns.initial, all_edges.via[edge]))
-        one, rest = all_edges[edge], np.roll(cycle, -np.argmax(cycle == edge))[1:]
+        one = all_edges[edge]
+        rest = np.roll(cycle, -np.argmax(cycle == edge))[1:]
         missed = edges(Kind.RW, txns.steps.txn[one.via], one.tail, one.via, one.at, one.to)
         rest = rest[:0] if one.head == txns.initial else rest
-        shown, grounds = (
-            _merge_stretches(all_edges[_justification(txns, decision, edge)]) + missed,
-            _merge_stretches(all_edges[rest]),
-        )
+        shown = _merge_stretches(all_edges[_justification(txns, decision, edge)]) + missed
+        grounds = _merge_stretches(all_edges[rest])
         inferred = rest[rest >= decision.inferred].tolist()
     for _, edge in zip(range(MAX_JUSTIFIED_EDGES), inferred, strict=False):
         path = _justification(txns, decision, edge)
@@ -188,7 +193,9 @@ def _justify(txns: Transactions, decision: Decision, cycle: Int64) -> Cycle:
 
 def _justification(txns: Transactions, decision: Decision, edge: int) -> Int64:
     """The path of earlier edges that would form a cycle with the opposite of an inferred edge. It may be empty."""
-    graph, all_edges, one = decision.graph, decision.graph.edges, decision.graph.edges[edge]
+    graph = decision.graph
+    all_edges = decision.graph.edges
+    one = decision.graph.edges[edge]
     if one.kind == Kind.WW and one.via != NONE:
         opposite = edges(Kind.RW, txns.steps.txn[one.via], one.tail)
     elif one.kind == Kind.WW or one.via != NONE:

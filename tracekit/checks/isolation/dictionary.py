@@ -32,8 +32,11 @@ class Dictionary:
     """
 
     def __init__(self, recorded: pa.Array) -> None:
-        self._recorded, self._added = recorded, list[str]()
-        self._codes, self._searches, self._lookups = {"null": NIL}, 0, 0
+        self._recorded = recorded
+        self._added: list[str] = []
+        self._codes = {"null": NIL}
+        self._searches = 0
+        self._lookups = 0
 
     def __len__(self) -> int:
         return len(self._recorded) + len(self._added)
@@ -119,7 +122,8 @@ def encode(*parts: tuple[Column | None, Ints], json: bool = False) -> tuple[Ints
         all_codes = np.full(sum(map(len, present)), NIL, np.int32)
         all_codes[np.concatenate(present)] = codes
         return all_codes, Dictionary(pa.array(numbers))
-    own_codes, texts = [], [pa.array(["null"], pa.string())]
+    own_codes = []
+    texts = [pa.array(["null"], pa.string())]
     for column, (_, rows) in zip(taken, parts, strict=True):
         if column is None:
             own_codes.append(np.zeros(len(rows), np.int32))

@@ -66,7 +66,8 @@ class _WitnessBuilder:
     """Names some transactions and builds the witness that shows them. steps: the relevant ones."""
 
     def __init__(self, txns: Transactions, shown: Iterable[int], steps: Int64) -> None:
-        self.txns, self.steps = txns, steps
+        self.txns = txns
+        self.steps = steps
         last_mentions = reversed(dict.fromkeys(reversed([int(txn) for txn in shown])))
         self.names = {txn: f"T{number}" for number, txn in enumerate(last_mentions, 1)}
         self.whole = isin(txns.steps.txn, list(self.names)).sum() <= MAX_STEPS
@@ -95,7 +96,8 @@ class _WitnessBuilder:
 
     def sentence(self, edge: Any) -> str:
         """Says why one transaction precedes another."""
-        tail, head = self.names[edge.tail], self.names[edge.head]
+        tail = self.names[edge.tail]
+        head = self.names[edge.head]
         if edge.kind == Kind.SESSION:
             why = "the same client ran them in this order"
         elif edge.kind == Kind.REALTIME:
@@ -110,7 +112,8 @@ class _WitnessBuilder:
         return f"{tail} before {head}: {why}."
 
     def violation(self, anomaly: str, summary: str, facts: Mapping[str, Any], cycle: Cycle | None = None) -> Violation:
-        txns, lines = self.txns, {txn: self.lines(txn) for txn in self.names}
+        txns = self.txns
+        lines = {txn: self.lines(txn) for txn in self.names}
         events = [
             (txns.row[txn], f"runs {self.title(txn)}: {', '.join(text for text, _ in lines[txn]) or 'no steps'}")
             for txn in lines
@@ -118,7 +121,9 @@ class _WitnessBuilder:
         ties: dict[tuple[int, int, Statement], dict[str, Any]] = {}
         for group, lead in ((cycle.edges, ""), (cycle.grounds, "This follows from ")) if cycle else ():
             for edge in (group[row] for row in np.flatnonzero(isin([group.tail, group.head], list(lines)).all(0))):
-                tail, head, text = int(edge.tail), int(edge.head), lead + self.sentence(edge)
+                tail = int(edge.tail)
+                head = int(edge.head)
+                text = lead + self.sentence(edge)
                 ends = {"from": txns.event(tail), "to": txns.event(head)}
                 kind = Kind(int(edge.kind)).name.lower()
                 ties[txns.row[tail], txns.row[head], Statement(Link.ARGUMENT, text)] = ends | {
@@ -138,7 +143,8 @@ def of_steps(txns: Transactions, anomaly: str, at: int, other: int) -> Violation
     steps = np.array([at if other == NONE else other, at])
     same_key = np.flatnonzero(isin(txns.steps.txn, txns.steps.txn[steps]) & (txns.steps.key == txns.steps.key[at]))
     builder = _WitnessBuilder(txns, txns.steps.txn[steps], np.append(steps, same_key))
-    did, also = txns.describe(at, steps[0]), txns.describe(steps[0], at)
+    did = txns.describe(at, steps[0])
+    also = txns.describe(steps[0], at)
     sentence = SENTENCES[anomaly]
     if anomaly == "thin-air-read" and txns.steps.f[at] != F.READ:
         sentence = "Thin-air read: {who} {did}, but no written value explains that."
@@ -152,7 +158,8 @@ def of_steps(txns: Transactions, anomaly: str, at: int, other: int) -> Violation
 
 def of_cycle(versions: Versions, cycle: Cycle, by_visibility: bool) -> Violation:
     """The violation for a cycle. by_visibility: see `Decision`."""
-    txns, guessed = versions.txns, versions.ambiguous and not (cycle.evident or by_visibility)
+    txns = versions.txns
+    guessed = versions.ambiguous and not (cycle.evident or by_visibility)
     reads = unique(np.where(cycle.edges.kind == Kind.RW, cycle.edges.at, cycle.edges.to))
     if guessed and len(reads) == 1:  # One read would have to both see and miss a write.
         return of_conflict(txns, reads)
@@ -162,7 +169,8 @@ def of_cycle(versions: Versions, cycle: Cycle, by_visibility: bool) -> Violation
     members = np.delete(ring.tail, slice(MAX_TRANSACTIONS // 2, max(len(ring) - MAX_TRANSACTIONS // 2, 0)))
     others = np.stack([cycle.grounds.tail, cycle.grounds.head], axis=1).ravel()
     builder = _WitnessBuilder(txns, [*others, *members], np.concatenate([every.at, every.to, every.via]))
-    names, kind = [builder.names[txn] for txn in members.tolist()], kind_of(versions, ring)
+    names = [builder.names[txn] for txn in members.tolist()]
+    kind = kind_of(versions, ring)
     pattern = _seen_and_missed(ring) if by_visibility and not cycle.evident else _pattern(versions, ring, kind)
     kind += "-realtime" if Kind.REALTIME in every.kind else "-process" if Kind.SESSION in every.kind else ""
     everybody = listed(names) if len(ring) <= 6 else count(len(ring), "transaction")

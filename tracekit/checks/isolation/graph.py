@@ -80,7 +80,8 @@ class Graph:
     def __init__(
         self, nodes: Nodes, dependencies: Edges | list[Edges], budget: Budget, skeleton: Ends | None = None
     ) -> None:
-        self.nodes, self.budget = nodes, budget
+        self.nodes = nodes
+        self.budget = budget
         self._parts = dependencies if isinstance(dependencies, list) else [dependencies]
         self._skeleton = skeleton or self._ends
         budget.take(SETUP_STEPS + (len(nodes) + len(self._skeleton[0])) // 2)
@@ -127,7 +128,8 @@ class Graph:
         target, source = (place[end] for end in self.nodes.ends(others))
         asked = np.flatnonzero(source < target)
         asked = asked[order_by(source[asked])]
-        closes_cycle, reached = np.zeros(len(others), np.bool_), np.zeros(len(asked), np.bool_)
+        closes_cycle = np.zeros(len(others), np.bool_)
+        reached = np.zeros(len(asked), np.bool_)
         limit = int(min(max(self.budget.left, 1) * STEPS_PER_SECOND * EDGES_PER_STEP, 2**62))
         steps = self._run.reachability(*self.forward, order, source[asked], target[asked], limit, reached)
         self.budget.take(int(steps) // EDGES_PER_STEP + 2 * len(others))
@@ -155,9 +157,11 @@ class Graph:
         """The shortest path between each pair of nodes, as edge numbers; empty if there is none. See `cycles`."""
         among = np.arange(len(self.tail)) if among is None else among
         first, number = adjacency(len(self.nodes), self.tail[among], among, self._work)
-        head, counts = narrow(self.head[number]), np.append(counts, np.zeros(len(self.tail) - len(counts), np.bool_))
+        head = narrow(self.head[number])
+        counts = np.append(counts, np.zeros(len(self.tail) - len(counts), np.bool_))
         pairs = pairs.astype(np.int64)
-        buffer, ends = np.empty(len(self.nodes) + 64 * len(pairs), np.int64), np.empty(len(pairs), np.int64)
+        buffer = np.empty(len(self.nodes) + 64 * len(pairs), np.int64)
+        ends = np.empty(len(pairs), np.int64)
         run = kernels("graphs", work=min(effort, len(pairs) * len(among)) + self.budget.steps // 4)
         done, steps = run.shortest_paths(first, head, counts[number], pairs, effort, buffer, ends)
         self.budget.take(int(steps) // EDGES_PER_STEP + 100 * done)
@@ -169,7 +173,8 @@ def likely_order(txns: Transactions) -> Int64:
     """The initial transaction, then the others by completion. Without times, sessions are interleaved evenly."""
     operations = txns.execution.operations
     if operations.real_time.column is None and (txns.start == BEGINNING).all():
-        sizes, order = np.bincount(operations.process), txns.by_session
+        sizes = np.bincount(operations.process)
+        order = txns.by_session
         turn = np.arange(len(order)) - (np.cumsum(sizes) - sizes).repeat(sizes)
         time: NDArray[Any] = np.empty(len(order))
         time[order] = turn / sizes.repeat(sizes)
@@ -219,7 +224,8 @@ def real_time(txns: Transactions) -> tuple[Edges, int]:
     time_node = txns.initial + 1 + np.arange(len(ended))
     before = np.searchsorted(txns.committed_by[ended], txns.start) - 1
     begun = np.flatnonzero((before >= 0) & ~txns.failed)
-    tail, head = [ended, time_node[:-1], time_node[before[begun]]], [time_node, time_node[1:], begun]
+    tail = [ended, time_node[:-1], time_node[before[begun]]]
+    head = [time_node, time_node[1:], begun]
     return edges(Kind.REALTIME, np.concatenate(tail), np.concatenate(head)), len(ended)
 
 

@@ -47,7 +47,8 @@ def initial_state(txns: Transactions, steps: MicroOps, elements: Int64) -> Initi
         return Initial(values)
     reads = steps[(steps.f == F.READ) & txns.ok[steps.txn] & (txns.any_initial | ~isin(steps.key, elements))]
     writes = steps[steps.f == F.WRITE]
-    first, choice = _first_reads(txns, reads, writes), _choice(txns)
+    first = _first_reads(txns, reads, writes)
+    choice = _choice(txns)
     seen = unique(first.value)
     if (seen == NIL).all():
         return Initial(values, () if (txns.steps.f == F.APPEND).any() and not len(steps) else assumed_empty(choice))
@@ -78,8 +79,10 @@ def _choice(txns: Transactions) -> Choice:
 
 def _first_reads(txns: Transactions, reads: MicroOps, writes: MicroOps) -> MicroOps:
     """For some keys, a read of the initial value. Prefers nil, then unwritten values, then those written later."""
-    written, early = _first_written(txns, reads, writes), before_changes(txns, reads, writes)
-    unwritten, premature = written == NEVER, txns.committed_by[reads.txn] < written
+    written = _first_written(txns, reads, writes)
+    early = before_changes(txns, reads, writes)
+    unwritten = written == NEVER
+    premature = txns.committed_by[reads.txn] < written
     shows = early & unwritten
     if txns.any_initial:
         shows = unwritten | (early & premature)

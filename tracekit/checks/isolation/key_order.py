@@ -36,13 +36,18 @@ def key_order(txns: Transactions, writes: MicroOps, reads: Reads, by_client: boo
     written = Reads.of(writes, writes.txn, writes.at)
     shown = (reads[reads.writer != NONE].by("at").first("key", "txn") + written).by("key", "txn")
     if by_client:
-        written, shown = written[txns.in_session[written.txn]], shown[txns.in_session[shown.txn]]
-    firsts, lasts = shown.first("key", "txn"), shown[final(shown)]
+        written = written[txns.in_session[written.txn]]
+        shown = shown[txns.in_session[shown.txn]]
+    firsts = shown.first("key", "txn")
+    lasts = shown[final(shown)]
     # The writes are also ordered directly, because a transaction's read and write of a key are not linked here.
-    (w, later_w), (a, b) = _precedence(txns, written, by_client), _precedence(txns, firsts, by_client)
-    earlier, later = written[w] + lasts[a], written[later_w] + firsts[b]
+    w, later_w = _precedence(txns, written, by_client)
+    a, b = _precedence(txns, firsts, by_client)
+    earlier = written[w] + lasts[a]
+    later = written[later_w] + firsts[b]
     informative = (earlier.writer != later.writer) & (earlier.writer != txns.initial)
-    earlier, later = earlier[informative], later[informative]
+    earlier = earlier[informative]
+    later = later[informative]
     pairs = _Successions(later.at, earlier.at, later.key, earlier.writer, later.writer)
     is_read = later.at != later.source
     goes_back = is_read & ((pairs.head == txns.initial) | _reverses_earlier(pairs))
@@ -53,7 +58,8 @@ def key_order(txns: Transactions, writes: MicroOps, reads: Reads, by_client: boo
 
 def _reverses_earlier(pairs: _Successions) -> Bool:
     """Which pairs of versions an earlier step has shown in the opposite order."""
-    distinct, reverses = pairs.by("at").first("key", "tail", "head"), np.zeros(len(pairs), np.bool_)
+    distinct = pairs.by("at").first("key", "tail", "head")
+    reverses = np.zeros(len(pairs), np.bool_)
     mine, opposite = pairs.join(distinct, "key", tail="head", head="tail")
     reverses[mine] = distinct.at[opposite] < pairs.at[mine]
     return reverses
@@ -63,7 +69,8 @@ def _precedence(txns: Transactions, steps: Reads, by_client: bool) -> tuple[Int6
     """The pairs of steps on one key whose transactions directly precede each other."""
     if not by_client:
         return directly_before(steps.key, txns.start[steps.txn], txns.committed_by[steps.txn])
-    turn, client = inverse_permutation(txns.by_session)[steps.txn], txns.execution.operations.process[steps.txn]
+    turn = inverse_permutation(txns.by_session)[steps.txn]
+    client = txns.execution.operations.process[steps.txn]
     group = paired(steps.key, client, len(txns.execution.trace.processes))
     return directly_before(group, turn, np.where(txns.ok[steps.txn], turn, NEVER))
 
@@ -72,7 +79,8 @@ def directly_before(group: Int64, start: Int64, end: Int64) -> tuple[Int64, Int6
     """The pairs of intervals in one group where the first ends before the second begins, with none in between."""
     times = unique(np.append(start, end))
     base = np.searchsorted(unique(group), group) * len(times)
-    start, end = base + np.searchsorted(times, start), base + np.searchsorted(times, end)
+    start = base + np.searchsorted(times, start)
+    end = base + np.searchsorted(times, end)
     by_end = order_by(end)
     high = np.searchsorted(end[by_end], start)
     latest = np.append(0, np.maximum.accumulate(start[by_end]))[high]

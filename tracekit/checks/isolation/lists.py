@@ -48,10 +48,12 @@ class Lists:
     """
 
     def __init__(self, txns: Transactions, steps: MicroOps) -> None:
-        self.txns, self._width = txns, len(txns.values) + 2
+        self.txns = txns
+        self._width = len(txns.values) + 2
         self._anomalies: dict[str, Anomalies] = {}
         self._steps = steps = self._usable(steps)
-        self._appends, self._reads = steps[steps.f == F.APPEND], steps[steps.f == F.READ]
+        self._appends = steps[steps.f == F.APPEND]
+        self._reads = steps[steps.f == F.READ]
         _, first, self._list = np.unique(self._names(self._reads), return_index=True, return_inverse=True)
         distinct = self._reads[first]
         self._find_order(distinct, *self._committed(distinct))
@@ -62,10 +64,13 @@ class Lists:
 
     def _usable(self, steps: MicroOps) -> MicroOps:
         """Drops the keys on which an element does not identify its append, and aborted attempts that were retried."""
-        txns, appended, names = self.txns, steps.f == F.APPEND, self._names(steps)
+        txns = self.txns
+        appended = steps.f == F.APPEND
+        names = self._names(steps)
         lasts = appended & ~txns.failed[steps.txn]
         times = lookup(names[lasts], names)[1]
-        twice, other = lasts & (times > 1), ~appended & (steps.f != F.READ)
+        twice = lasts & (times > 1)
+        other = ~appended & (steps.f != F.READ)
         txns.skip(steps.txn[twice], "with an element that is appended to its list more than once", Why.AMBIGUOUS)
         txns.skip(steps.txn[other], "that change a list other than by appending")
         shapeless = (steps.f == F.READ) & (steps.value != NIL) & ~txns.values.matching(r"^\[", steps.value)
@@ -86,7 +91,8 @@ class Lists:
 
     def _find_order(self, lists: MicroOps, owner: Int64, append: Int64) -> None:
         self._length = length = np.bincount(owner, minlength=len(lists))
-        begin, by_length = np.cumsum(length) - length, order_by(length)
+        begin = np.cumsum(length) - length
+        by_length = order_by(length)
         longest = np.full(len(self.txns.keys), NONE)
         longest[lists.key[by_length]] = by_length
         model = longest[lists.key]
@@ -111,18 +117,24 @@ class Lists:
             return
         texts = pc.replace_substring_regex(self.txns.values.recorded.take(lists.value), r"\]$", ",")
         order = order_by(lists.key, numbers_of(pc.binary_length(texts)))
-        lists, sorted_texts = lists[order], texts.take(order).to_pylist()
+        lists = lists[order]
+        sorted_texts = texts.take(order).to_pylist()
         extends = np.array([longer.startswith(shorter) for shorter, longer in pairwise(sorted_texts)], np.bool_)
         forks = ~extends & (np.diff(lists.key) == 0)
         self._anomalies["incompatible-order"] += Anomalies(lists.at[1:], lists.at[:-1])[forks]
 
     def infer(self) -> Inferred:
         """Infers the version order, and the last append of another transaction that each read saw."""
-        steps, appends, order = self._steps, self._appends, self.order
-        appended, kept = steps.f == F.APPEND, self._ordered[self._reads.key]
+        steps = self._steps
+        appends = self._appends
+        order = self.order
+        appended = steps.f == F.APPEND
+        kept = self._ordered[self._reads.key]
         before = np.cumsum(appended) - appended
-        reads, rows = self._reads[kept], np.flatnonzero(~appended)[kept]
-        first, own = before[run_starts(steps)][rows], (before - before[run_starts(steps)])[rows]
+        reads = self._reads[kept]
+        rows = np.flatnonzero(~appended)[kept]
+        first = before[run_starts(steps)][rows]
+        own = (before - before[run_starts(steps)])[rows]
         begin = np.searchsorted(order.key, reads.key)
         end = begin + self._length[self._list[kept]]
         place = np.append(self._place, NONE)
@@ -143,7 +155,8 @@ class Lists:
         return Inferred(resolved[~wrong], self._versions(), anomalies)
 
     def _versions(self) -> Edges:
-        order, appends = self.order, self._appends
+        order = self.order
+        appends = self._appends
         dependencies = between(Kind.WW, order[:-1], order[1:], self._shown_by[order.key[1:]])[np.diff(order.key) == 0]
         unread = appends[(self._place == len(order)) & ~self.txns.failed[appends.txn] & isin(appends.key, order.key)]
         last = order[np.searchsorted(order.key, unread.key, "right") - 1]

@@ -32,27 +32,34 @@ def infer(txns: Transactions, steps: MicroOps, initial: Int64, one_of: Mapping[t
     initial: the initial value of each key. one_of: see `Scans`.
     """
     written = steps.f == F.WRITE
-    write_rows, read_rows = np.flatnonzero(written), np.flatnonzero(~written)
-    writes, reads, own = steps[write_rows], steps[read_rows], own_last(steps, written)[read_rows]
+    write_rows = np.flatnonzero(written)
+    read_rows = np.flatnonzero(~written)
+    writes = steps[write_rows]
+    reads = steps[read_rows]
+    own = own_last(steps, written)[read_rows]
     lasts = final(writes) & ~txns.failed[writes.txn]
-    lasting, n = writes[lasts], len(reads)
+    lasting = writes[lasts]
+    n = len(reads)
     which, wanted = alternatives(reads, one_of)
     agrees = np.zeros(n, np.bool_)
     agrees[which[wanted.value == steps.value[own][which]]] = True
     # A transaction's own later write cannot be the source, even if it has the right value.
     first, sources = lookup_values(txns, lasting, wanted)
-    run, mine = run_starts(steps), np.full(len(steps), NONE, np.int32)
+    run = run_starts(steps)
+    mine = np.full(len(steps), NONE, np.int32)
     mine[run[write_rows[lasts]]] = np.arange(len(lasting), dtype=np.int32)
     mine = mine[run[read_rows]][which]
     sources -= (mine != NONE) & (at_or(lasting.value, mine) == wanted.value)
     if len(again := np.flatnonzero((first == mine) & (sources > 0))):
         first[again] = len(lasting) - 1 - lookup_values(txns, lasting[::-1], wanted[again])[0]
-    source, explained = np.full(n, NONE, np.int32), np.flatnonzero(sources)
+    source = np.full(n, NONE, np.int32)
+    explained = np.flatnonzero(sources)
     source[which[explained]] = first[explained]
     possible = np.bincount(which, sources + (wanted.value == initial[wanted.key]), n)
     source[possible > 1] = NONE
     writer = np.where(possible > 1, NONE, at_or(lasting.txn, source, txns.initial))
-    external, unexplained = own == NONE, ((own == NONE) | ~agrees) & (possible == 0)
+    external = own == NONE
+    unexplained = ((own == NONE) | ~agrees) & (possible == 0)
     anomalies = _unexplained(txns, wanted[unexplained[which]], writes)
     forgets = np.flatnonzero(~external & ~agrees)
     anomalies["internal"] = Anomalies(reads.at[forgets], steps.at[own[forgets]])

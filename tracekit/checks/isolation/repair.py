@@ -51,7 +51,8 @@ def repair(choices: Choices, graph: Graph, order: Int64) -> Repair:
     affordable = int(min(max(budget.left, 0) * STEPS_PER_SECOND * STEPS_PER_BUDGET_STEP, MAX_STEPS))
     limit = min(STEPS_PER_EDGE * (len(edges) + 1), affordable)
     space = limit // STEPS_PER_MEMBER + 1
-    repaired, in_proof = order.copy(), np.zeros(len(choices), np.bool_)
+    repaired = order.copy()
+    in_proof = np.zeros(len(choices), np.bool_)
     run = kernels("polygraph", work=len(order) + 50 * len(edges) + budget.steps // 4)
     end, steps = run.repair(*graph.forward, *by_tail, edges, queue, repaired, space, limit, in_proof)
     budget.take(SETUP_STEPS + len(order) + 4 * len(edges) + int(steps) // STEPS_PER_BUDGET_STEP)

@@ -30,8 +30,12 @@ class Replay:
     """The reads and writes of each transaction, ready to be replayed in many orders."""
 
     def __init__(self, versions: Versions, reads: Reads, nodes: Nodes, budget: Budget) -> None:
-        self.versions, self.nodes, self.budget = versions, nodes, budget
-        self._ambiguous, self._reads, writes = reads[reads.writer == NONE], reads[reads.writer != NONE], versions.writes
+        self.versions = versions
+        self.nodes = nodes
+        self.budget = budget
+        self._ambiguous = reads[reads.writer == NONE]
+        self._reads = reads[reads.writer != NONE]
+        writes = versions.writes
         first_read, self._read_row = adjacency(nodes.txns, self._reads.txn, np.arange(len(self._reads)))
         first_write, self._write_row = adjacency(nodes.txns, writes.txn, np.arange(len(writes)))
         table = np.stack([self._reads.key[self._read_row], self._reads.writer[self._read_row]], axis=1)
@@ -44,9 +48,11 @@ class Replay:
 
         O(n), or O(n log n) with ambiguous reads.
         """
-        versions, budget = self.versions, self.budget
+        versions = self.versions
+        budget = self.budget
         budget.take(SETUP_STEPS + (len(self._reads) + len(versions.writes)) // STEPS_PER_BUDGET_STEP)
-        parts, size = list(self._replay(order)), 0
+        parts = list(self._replay(order))
+        size = 0
         if not versions.ambiguous:
             return Choices.joined(parts)
         budget.take(len(self._ambiguous) + len(versions.writes))
@@ -63,9 +69,14 @@ class Replay:
 
     def _replay(self, order: Int64) -> Iterator[Choices]:
         """The choices for wrong reads whose source is known, and for write conflicts."""
-        versions, nodes, writes, row = self.versions, self.nodes, self.versions.writes, self._write_row
-        of_key, following = np.empty(len(versions.txns.keys), np.int32), np.empty(len(writes), np.int32)
-        wrong, unseen = np.empty((len(self._reads), 2), np.int32), np.empty((len(writes), 2), np.int32)
+        versions = self.versions
+        nodes = self.nodes
+        writes = self.versions.writes
+        row = self._write_row
+        of_key = np.empty(len(versions.txns.keys), np.int32)
+        following = np.empty(len(writes), np.int32)
+        wrong = np.empty((len(self._reads), 2), np.int32)
+        unseen = np.empty((len(writes), 2), np.int32)
         run = kernels("replay", work=4 * (len(wrong) + len(unseen)) + self.budget.steps // 4)
         first_commit = len(nodes) - nodes.txns if nodes.split else 0
         sizes = run.replay(np.ascontiguousarray(order), first_commit, *self._steps, of_key, following, wrong, unseen)
@@ -74,12 +85,14 @@ class Replay:
         # Every order puts a read after its source, so a wrong read sees a later write.
         source = self._write_index[versions.write_of(reads.writer, reads.key)]
         first = np.where(reads.writer == versions.txns.initial, of_key[reads.key], following[source])
-        reads, between_them = reads + reads[first != last], writes[row[np.append(first, last[first != last])]]
+        reads = reads + reads[first != last]
+        between_them = writes[row[np.append(first, last[first != last])]]
         yield from _overwritten(reads, between_them, versions.txns.initial)
         # Of two transactions that write one key, one must see the other.
         pairs = row[unseen[: sizes[1]]]
         pairs = pairs[order_by(writes.key[pairs[:, 0]])]
-        earlier, later = writes[pairs[:, 0]], writes[pairs[:, 1]]
+        earlier = writes[pairs[:, 0]]
+        later = writes[pairs[:, 1]]
         yield Choices.either(later.at, between(Kind.WW, earlier, later), between(Kind.WW, later, earlier))
 
 
@@ -90,7 +103,8 @@ class _Store:
         self.place = place
         sort_keys = paired(writes.key, place[nodes.commit(writes.txn)], len(place))
         order = order_by(sort_keys)
-        self.writes, self._sort_keys = writes[order], sort_keys[order]
+        self.writes = writes[order]
+        self._sort_keys = sort_keys[order]
 
     def visible(self, reads: Reads | MicroOps) -> Int64:
         """The last write of its key before each read, or `NONE`."""
@@ -122,7 +136,8 @@ def _unexplained(
     for row in np.flatnonzero(wrong_reads).tolist():
         read = reads[[row]]
         sources = versions.sources(read)
-        options, option = between(Kind.WR, sources, read), np.arange(len(sources))
+        options = between(Kind.WR, sources, read)
+        option = np.arange(len(sources))
         if last[row] != NONE:
             wrong = store.writes[last[[row]]]
             options = between(Kind.RW, read, wrong) + options + between(Kind.WW, wrong, sources, read.at)
@@ -132,16 +147,17 @@ def _unexplained(
 
 def _miscounted(versions: Versions, store: _Store) -> Iterator[Choices]:
     """Choices for a wrong sum: it must lose some increments, gain others, or start from another write."""
-    changes, reads, initial = store.writes, versions.counters.reads, versions.counters.initial
-    sets, rows = changes.f == F.WRITE, np.arange(len(changes))
+    changes = store.writes
+    reads = versions.counters.reads
+    initial = versions.counters.initial
+    sets = changes.f == F.WRITE
+    rows = np.arange(len(changes))
     since = np.maximum.accumulate(np.where(sets | (np.diff(changes.key, prepend=NONE) != 0), rows, 0))
     last = store.visible(reads)
     excess = at_or(sums(changes.value, since) + initial * ~sets[since], last, initial) - reads.value
     for row in np.flatnonzero(excess).tolist():
-        read, mine = (
-            reads[[row]],
-            rows[slice(*np.searchsorted(changes.key, reads.key[row] + np.arange(2, dtype=changes.key.dtype)))],
-        )
+        read = reads[[row]]
+        mine = rows[slice(*np.searchsorted(changes.key, reads.key[row] + np.arange(2, dtype=changes.key.dtype)))]
         mine = mine[changes.txn[mine] != read.txn]
         base = since[last[row]] if last[row] != NONE else NONE
         pull = np.where(sets[mine], 0, np.sign(changes.value[mine]) * np.sign(excess[row]))

@@ -63,8 +63,12 @@ def expand_steps(
     txns: Transactions, steps: MicroOps, chosen: Bool, expand: Callable[..., Iterable[MicroOp]]
 ) -> MicroOps:
     """Replaces each chosen step by ``expand(at, f, key, value)``, which raises an error if the step is malformed."""
-    old, made, malformed, looking = steps[chosen], array("i"), [], (F.READ, F.SCAN)
-    sizes, most = np.zeros(len(old), np.int64), most_reads(txns)
+    old = steps[chosen]
+    made = array("i")
+    malformed = []
+    looking = (F.READ, F.SCAN)
+    sizes = np.zeros(len(old), np.int64)
+    most = most_reads(txns)
     for row, (at, txn, f, key, value) in enumerate(zip(*(c.tolist() for c in old.columns.values()), strict=True)):
         looks = f in looking
         try:

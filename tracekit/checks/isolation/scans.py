@@ -55,15 +55,19 @@ class Scans:
 
     def __init__(self, txns: Transactions, steps: MicroOps, returned: MicroOps, initial: Int64) -> None:
         """returned: the result of `returned_rows`. initial: the initial value of each key."""
-        self.txns, self.steps, self._initial = txns, steps, initial
+        self.txns = txns
+        self.steps = steps
+        self._initial = initial
         self.one_of: dict[tuple[int, int], list[int]] = {}
         self.not_returned: set[tuple[int, int]] = set()
         if not (steps.f == F.SCAN).any():
             return
-        self._work_left, self._preloaded = most_reads(txns), list[int]()
+        self._work_left = most_reads(txns)
+        self._preloaded: list[int] = []
         self._parsed, self._split = cache(txns.values.parsed), cache(self._split_values)
         self._since = cache(self._values_since)
-        self._key_text, self._parsed_key = cache(txns.keys.text), cache(txns.keys.parsed)
+        self._key_text = cache(txns.keys.text)
+        self._parsed_key = cache(txns.keys.parsed)
         self._index(steps[steps.f != F.SCAN] + returned)
         self.steps = expand_steps(txns, steps, steps.f == F.SCAN, self._reads)
         why = "with a scan that found a key which nobody had written; record the values that scans find, or use"
@@ -71,7 +75,8 @@ class Scans:
 
     def _index(self, steps: MicroOps) -> None:
         """Sorts the keys, and the writes by key."""
-        txns, writes = self.txns, steps[steps.f == F.WRITE]
+        txns = self.txns
+        writes = steps[steps.f == F.WRITE]
         self._writes = writes.by("key")
         self._first_write = np.searchsorted(self._writes.key, np.arange(len(txns.keys) + 1))
         recorded = txns.steps[steps.at]
@@ -83,8 +88,10 @@ class Scans:
         self._by_number = sorted((n, key) for key in keys if isinstance(n := txns.keys.parsed(key), int | float))
 
     def _reads(self, at: int, f: int, query: int, answer: int) -> Iterator[MicroOp]:
-        txns, (first, last, low, high) = self.txns, self._bounds(query)
-        returned, textual = _rows(txns, answer), not any(isinstance(bound, int | float) for bound in (first, last))
+        txns = self.txns
+        first, last, low, high = self._bounds(query)
+        returned = _rows(txns, answer)
+        textual = not any(isinstance(bound, int | float) for bound in (first, last))
         keys: list[tuple[Any, int]] = self._by_text if textual else self._by_number
         begin = 0 if first is None else bisect_left(keys, (first, NIL))
         end = len(keys) if last is None else bisect_right(keys, (last, NEVER))
@@ -112,7 +119,8 @@ class Scans:
 
     def _bounds(self, query: int) -> tuple[Any, ...]:
         """The first and last key, and the lowest and highest value. None means unbounded."""
-        bounds, names = {} if query == NIL else self.txns.keys.parsed(query), ("from", "to", "min", "max")
+        bounds = {} if query == NIL else self.txns.keys.parsed(query)
+        names = ("from", "to", "min", "max")
         bounds = dict(zip(names[:2], bounds, strict=True)) if isinstance(bounds, list) else bounds
         if not isinstance(bounds, dict) or bounds.keys() - names:
             raise ValueError("no range")
@@ -131,7 +139,8 @@ class Scans:
 
     def _values_since(self, key: int) -> dict[int, int]:
         """The values that are written to a key, each with the earliest time at which the key can have it."""
-        writes, since = self._writes[slice(*self._first_write[key : key + 2])], dict[int, int]()
+        writes = self._writes[slice(*self._first_write[key : key + 2])]
+        since: dict[int, int] = {}
         for value, start in zip(writes.value.tolist(), self.txns.start[writes.txn].tolist(), strict=True):
             since[value] = min(start, since.get(value, NEVER))
         return since

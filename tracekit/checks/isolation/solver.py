@@ -28,8 +28,12 @@ class Solver:
     """
 
     def __init__(self, choices: Choices, graph: Graph, hint: Int64) -> None:
-        self.nodes, self.budget, self.impossible = graph.nodes, graph.budget, False
-        self._sat, self._variables, self._hint = Minicard(), IDPool(), hint
+        self.nodes = graph.nodes
+        self.budget = graph.budget
+        self.impossible = False
+        self._sat = Minicard()
+        self._variables = IDPool()
+        self._hint = hint
         self._clauses: list[tuple[int, list[int]]] = []  # Each clause has the step that requires it.
         # Each limit is a list of literals and how many of them may be true.
         self._limits: list[tuple[list[int], int]] = []
@@ -47,7 +51,8 @@ class Solver:
 
     def _encode(self, choices: Choices) -> None:
         tail, head = (end.astype(np.int64) for end in self.nodes.ends(choices.edges))
-        pairs, known = np.minimum(tail, head) * len(self.nodes) + np.maximum(tail, head), self._variables.top
+        pairs = np.minimum(tail, head) * len(self.nodes) + np.maximum(tail, head)
+        known = self._variables.top
         of_edge = np.array([self._variables.id(pair) for pair in pairs.tolist()], np.int64) * np.sign(head - tail)
         of_option = np.zeros(len(choices.choice), np.int64)
         of_option[choices.option] = of_edge
@@ -61,12 +66,14 @@ class Solver:
             self._demand_several(at, some.tolist(), needed)
         lead = inverse_permutation(self._hint)[tail] - inverse_permutation(self._hint)[head]
         cost = np.bincount(choices.option, np.maximum(lead, 0), len(of_option)).astype(np.int64)
-        new, hinted = np.abs(of_edge) > known, -np.sign(lead) * of_edge
+        new = np.abs(of_edge) > known
+        hinted = -np.sign(lead) * of_edge
         self._sat.set_phases(hinted[new].tolist())
         self._order_by_assumption |= dict(zip(hinted[new].tolist(), np.abs(lead[new]).tolist(), strict=True))
         for literal in of_edge[choices.best(cost)[choices.option]].tolist():
             self._order_by_assumption.pop(-literal, None)
-        self._of_edge, self._of_option = np.append(self._of_edge, of_edge), np.append(self._of_option, of_option)
+        self._of_edge = np.append(self._of_edge, of_edge)
+        self._of_option = np.append(self._of_option, of_option)
         self._cost = np.append(self._cost, cost)
         self.budget.take(50 * len(of_edge))
 

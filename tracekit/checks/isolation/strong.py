@@ -32,7 +32,8 @@ MIN_SHORTENED = 20_000
 
 def dependencies(versions: Versions, reads: Reads, level: Level, budget: Budget) -> Graph:
     """The graph of the O(n) dependencies that need no search."""
-    txns, time_nodes = versions.txns, 0
+    txns = versions.txns
+    time_nodes = 0
     known = versions.order + reads_from(txns, reads) + _anti_dependencies(versions, reads[reads.writer != NONE])
     if level.sessions:
         known += sessions(txns)
@@ -50,15 +51,20 @@ def _anti_dependencies(versions: Versions, reads: Reads) -> Edges:
     A write follows its predecessor in a known version order and the version that its transaction read. If it has
     neither, it at least follows the initial version.
     """
-    writes, order, txns = versions.writes, versions.order, versions.txns
+    writes = versions.writes
+    order = versions.order
+    txns = versions.txns
     ordered = versions.write_of(order.head, txns.steps.key[order.to])
     write = np.append(ordered, versions.write_of(reads.txn, reads.key))
-    before, at = np.append(order.tail, reads.writer), np.append(order.to, at_or(writes.at, write[len(order) :]))
+    before = np.append(order.tail, reads.writer)
+    at = np.append(order.to, at_or(writes.at, write[len(order) :]))
     write, before, at = write[write != NONE], before[write != NONE], at[write != NONE]
     first = np.flatnonzero(np.bincount(write, minlength=len(writes)) == 0)
-    write, at = np.append(write, first), np.append(at, writes.at[first])
+    write = np.append(write, first)
+    at = np.append(at, writes.at[first])
     version = paired(writes.key[write], np.append(before, np.full(len(first), txns.initial)), len(txns) + 1)
-    by_version, read = order_by(version), paired(reads.key, reads.writer, len(txns) + 1)
+    by_version = order_by(version)
+    read = paired(reads.key, reads.writer, len(txns) + 1)
     low, high = (np.searchsorted(version[by_version], read, side) for side in ("left", "right"))
     read, later = expand_ranges(low, np.minimum(high, low + SUCCESSORS))
     later = by_version[later]
@@ -71,10 +77,13 @@ def decide(versions: Versions, reads: Reads, graph: Graph, first: Int64) -> Deci
 
     first: the order to try first.
     """
-    nodes, budget, evident = graph.nodes, graph.budget, len(graph.edges)
+    nodes = graph.nodes
+    budget = graph.budget
+    evident = len(graph.edges)
     order: Int64 | None = first
     choices: Choices | None = None
-    solver, replay = None, Replay(versions, reads, nodes, budget)
+    solver = None
+    replay = Replay(versions, reads, nodes, budget)
     while order is not None and len(wrong := replay.objections(order)):
         if budget.left <= 0:
             where = versions.txns.event(versions.txns.steps.txn[wrong.at.min()])

@@ -70,15 +70,20 @@ class Transactions:
     """
 
     def __init__(self, execution: Execution) -> None:
-        trace, operations = execution.trace, execution.operations
-        self.execution, self.initial = execution, len(operations)
+        trace = execution.trace
+        operations = execution.operations
+        self.execution = execution
+        self.initial = len(operations)
         self.reasons: list[Statement] = []
-        self.ok, self.failed = operations.outcome == Outcome.OK, operations.outcome == Outcome.FAIL
-        self.start, self.end = operations.start, operations.end
+        self.ok = operations.outcome == Outcome.OK
+        self.failed = operations.outcome == Outcome.FAIL
+        self.start = operations.start
+        self.end = operations.end
         if operations.doubtful.any():
             self.start = np.where(operations.doubtful, BEGINNING, operations.start)
         history = execution.derive(history_of)
-        skew, choice = history.skew or 0, history.choice
+        skew = history.skew or 0
+        choice = history.choice
         self.committed_by = self.end
         if skew or not self.ok.all():
             self.committed_by = np.where(self.ok, np.minimum(self.end, NEVER - skew) + skew, NEVER)
@@ -88,7 +93,8 @@ class Transactions:
         self._note_unreadable(listed)
         self._note_mismatches(offsets, items, present)
         declared = choice.initial if choice else None
-        self.any_initial, self.nil_is_unknown = declared == "any", bool(choice and choice.nil_any)
+        self.any_initial = declared == "any"
+        self.nil_is_unknown = bool(choice and choice.nil_any)
         self.declared_initial = (
             None if declared in (None, "any") else NIL if declared == "null" else self.values.code(str(declared))
         )
@@ -96,7 +102,8 @@ class Transactions:
     def _choose_rows(self, sizes: Ints) -> Bool:
         """Sets `row` and `answered`, and returns which operations list steps. sizes: each row's steps, or -1."""
         operations = self.execution.operations
-        asked, reported = sizes[operations.row], np.where(operations.completion >= 0, sizes[operations.completion], -1)
+        asked = sizes[operations.row]
+        reported = np.where(operations.completion >= 0, sizes[operations.completion], -1)
         # After an error, clients list only the steps that they finished.
         completed = (reported >= 0) & (self.ok | (reported >= asked))
         listed: Bool = completed | (asked >= 0)
@@ -107,7 +114,8 @@ class Transactions:
     def _read_steps(self, items: Mapping[str, Column], offsets: Int64, plain: Int64) -> None:
         """Reads the listed steps, and then the plain operations. offsets: where each row's steps begin in `items`."""
         txn, members = _members(offsets, self.row)
-        trace, operations = self.execution.trace, self.execution.operations
+        trace = self.execution.trace
+        operations = self.execution.operations
         self._name, self.names = encode((items.get("f"), members), (operations.f, plain))
         self._name = self._name.astype(np.int8) if len(self.names) < 128 else self._name
         key, self.keys = encode((_unquote(items.get("key")), members), (_unquote(operations.key), plain))
@@ -148,7 +156,8 @@ class Transactions:
         steps = self.steps
         unknown = (steps.f == F.UNKNOWN) | ((steps.key == NIL) & (steps.f != F.SCAN))
         odd = unknown | ((steps.f == F.WRITE) & (steps.value == NIL))
-        steps, unknown = steps[odd], unknown[odd]
+        steps = steps[odd]
+        unknown = unknown[odd]
         blank = (~listed[steps.txn] & unknown & (steps.key == NIL)) | ((steps.f == F.WRITE) & (steps.value == NIL))
         blank &= ~self.answered[steps.txn]
         counts = ~self.failed[steps.txn]
@@ -168,7 +177,8 @@ class Transactions:
         both = np.flatnonzero(self.ok & (operations.invoke >= 0) & present[operations.invoke] & present[self.row])
         if not len(both):
             return
-        asked, reported = operations.invoke[both], self.row[both]
+        asked = operations.invoke[both]
+        reported = self.row[both]
         surplus = np.diff(offsets)[reported] - np.diff(offsets)[asked]
         of, step = expand_ranges(offsets[asked], np.where(surplus == 0, offsets[asked + 1], offsets[asked]))
         shift = (offsets[reported] - offsets[asked])[of]
@@ -207,7 +217,8 @@ class Transactions:
     def skip(self, txns: Int64, why: str, code: Why = Why.UNSUPPORTED) -> None:
         """Records the reason why some transactions are not fully judged."""
         if len(txns):
-            row, trace = int(self.row[txns.min()]), self.execution.trace
+            row = int(self.row[txns.min()])
+            trace = self.execution.trace
             place = ", ".join(filter(None, [trace.event(row), trace.source(row)]))
             self.reasons.append(Statement(code, f"{count(len(unique(txns)), 'transaction')} {why} (first: {place})"))
 

@@ -32,7 +32,8 @@ MAX_CERTIFIED = 100_000
 
 def judge(execution: Execution, level: Level, options: Options) -> CheckResult:
     """Decides a level within the budget."""
-    versions, budget = execution.derive(Versions), Budget(options.budget_s)
+    versions = execution.derive(Versions)
+    budget = Budget(options.budget_s)
     txns = versions.txns
     reads = _constrained_reads(versions, level)
     anomalies = _anomalies(versions, reads, level)
@@ -74,7 +75,8 @@ def _why_vacuous(versions: Versions, level: Level) -> Statement | None:
 def _keep_certain(versions: Versions, result: CheckResult) -> CheckResult:
     """Keeps the violations that missing transactions or steps cannot explain. `client_check` weighs the rest."""
     txns = versions.txns
-    missing, unreadable = txns.execution.derive(doubts_of).missing, txns.unreadable_from != NEVER
+    missing = txns.execution.derive(doubts_of).missing
+    unreadable = txns.unreadable_from != NEVER
     if not missing and not unreadable:
         return result
     if versions.distinct:
@@ -145,7 +147,8 @@ def _violations(
 
     most: further violations of the same names are added, up to this many in all.
     """
-    txns, total = versions.txns, sum(map(len, anomalies.values()))
+    txns = versions.txns
+    total = sum(map(len, anomalies.values()))
     first = {name: group[np.argmin(group.at)] for name, group in anomalies.items()}
     violations = [explanation.of_steps(txns, name, int(one.at), int(one.other)) for name, one in first.items()]
     if decision.conflict is not None:
@@ -172,13 +175,12 @@ def _describe_repeats(versions: Versions, anomalies: dict[str, Anomalies]) -> It
 
 def _certificate(versions: Versions, decision: Decision) -> dict[str, Any] | None:
     """The transactions in commit order. For snapshots, also how many of them each one sees."""
-    txns, nodes = versions.txns, decision.graph.nodes
+    txns = versions.txns
+    nodes = decision.graph.nodes
     if decision.order is None or len(txns) > MAX_CERTIFIED:
         return None
-    place, order = (
-        inverse_permutation(decision.order),
-        np.flatnonzero(~txns.failed if versions.ambiguous else versions.committed[:-1]),
-    )
+    place = inverse_permutation(decision.order)
+    order = np.flatnonzero(~txns.failed if versions.ambiguous else versions.committed[:-1])
     order = order[np.argsort(place[nodes.commit(order)])]
     snapshots = {"snapshots": np.searchsorted(place[nodes.commit(order)], place[order]).tolist()} if nodes.split else {}
     return {"commit_order": [txns.event(txn) for txn in order.tolist()], **snapshots}

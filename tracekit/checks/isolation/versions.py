@@ -50,14 +50,17 @@ class Versions:
     def __init__(self, execution: Execution) -> None:
         self.txns = txns = Transactions(execution)
         history = execution.derive(history_of)
-        self.skew, choice = history.skew, history.choice
+        self.skew = history.skew
+        choice = history.choice
         self.levels = choice.settings.get("levels", "") if choice else ""
         steps = self._simple_steps()
         self.assumes = [choice.text] if choice and choice.initial else []
         listed, counted = _by_type(txns, steps)
         plain = steps[~listed & ~counted] if listed.any() or counted.any() else steps
-        self.lists, self.counters = Lists(txns, steps[listed]), Counters(txns, steps[counted])
-        of_registers, of_lists = registers.infer(txns, plain, self.initial.values, self.one_of), self.lists.infer()
+        self.lists = Lists(txns, steps[listed])
+        self.counters = Counters(txns, steps[counted])
+        of_registers = registers.infer(txns, plain, self.initial.values, self.one_of)
+        of_lists = self.lists.infer()
         changes = steps[(steps.f != F.READ) & ~txns.failed.take(steps.txn)]
         self.writes = changes[final(changes)].by("key", "txn")
         reads = of_registers.reads + of_lists.reads
@@ -86,20 +89,24 @@ class Versions:
 
         It also infers the initial state, on which the expansion of scans depends.
         """
-        txns, steps = self.txns, rewrite(self.txns)
+        txns = self.txns
+        steps = rewrite(self.txns)
         returned = returned_rows(txns, steps)
         known = without_unknown(txns, steps + returned if len(returned) else steps)
         if (others := np.logical_or(*_by_type(txns, known))).any():
             known = known[~others]
         self.initial = initial_state(txns, known, elements=unique(steps.key[txns.steps.key[steps.at] != steps.key]))
         scans = Scans(txns, steps, returned, self.initial.values)
-        self.one_of, self.not_returned = scans.one_of, scans.not_returned
+        self.one_of = scans.one_of
+        self.not_returned = scans.not_returned
         return without_unknown(txns, scans.steps).by("key", "at")
 
     def _keep_certain(self, name: str, anomalies: Anomalies) -> Anomalies:
         """Keeps the anomalies of committed transactions that nothing unknown could explain."""
-        txns, reader = self.txns, self.txns.steps.txn[anomalies.at]
-        anomalies, reader = anomalies[self.committed[reader]], reader[self.committed[reader]]
+        txns = self.txns
+        reader = self.txns.steps.txn[anomalies.at]
+        anomalies = anomalies[self.committed[reader]]
+        reader = reader[self.committed[reader]]
         if name == "garbage-read" and txns.any_initial:
             why = "that read elements which a list may have held initially; record them as appends"
             txns.skip(reader, why, Why.EVENTS_MISSING)
@@ -113,7 +120,8 @@ class Versions:
     @cached_property
     def distinct(self) -> bool:
         """Whether every write has a new value. If so, more such writes could explain only `UNWRITTEN` reads."""
-        writes, steps = self.writes, self.txns.steps
+        writes = self.writes
+        steps = self.txns.steps
         # In an open transaction, nil means that the value is unknown.
         writes = writes[self.txns.answered[writes.txn] | (writes.value != NIL)]
         again = len(writes.first("key", "value")) < len(writes)
@@ -176,7 +184,8 @@ class Versions:
 
     def sources(self, read: Reads) -> MicroOps:
         """The other transactions' writes that would explain one read."""
-        at, key = int(read.at[0]), int(read.key[0])
+        at = int(read.at[0])
+        key = int(read.key[0])
         values = self.one_of.get((at, key), read.value)
         codes, order = self._by_value
         wanted = unique(paired(np.full(len(values), key), np.asarray(values), len(self.txns.values) + 1))

@@ -43,7 +43,8 @@ def decide(versions: Versions, level: str, budget: Budget) -> Decision:
     Ambiguous reads make this NP-hard. If there are any, it looks for a cycle without them, and then for an order with
     their most likely writes.
     """
-    txns, reads = versions.txns, versions.reads
+    txns = versions.txns
+    reads = versions.reads
     ambiguous = np.append(reads.txn[reads.writer == NONE], versions.counters.reads.txn)
     decision = _decide(versions, reads[reads.writer != NONE], level, budget)
     if decision.order is None or decision.reason or not len(ambiguous):
@@ -59,14 +60,17 @@ def decide(versions: Versions, level: str, budget: Budget) -> Decision:
 
 def _guess_writers(versions: Versions, place: Int64) -> Reads:
     """Gives each ambiguous read the last matching write before it, else the initial value, else the next write."""
-    txns, reads, writes = versions.txns, versions.reads, versions.writes
+    txns = versions.txns
+    reads = versions.reads
+    writes = versions.writes
     ambiguous = np.flatnonzero(reads.writer == NONE)
     which, wanted = alternatives(reads[ambiguous], versions.one_of)
     names = factorize(np.append(txns.pairs(writes), paired(wanted.key, wanted.value, len(txns.values) + 1)))[1]
     written, read = np.split(paired(names, place[np.append(writes.txn, wanted.txn)], len(place)), [len(writes)])
     order = order_by(written)
     # The candidates are the nearest write on either side, which skips the reader's own, and the initial state.
-    before, after = np.searchsorted(written[order], read) - 1, np.searchsorted(written[order], read, "right")
+    before = np.searchsorted(written[order], read) - 1
+    after = np.searchsorted(written[order], read, "right")
     nearest = np.append(order, NONE)[np.stack([before, after])]
     writer = np.vstack([at_or(writes.txn, nearest), np.full(len(which), txns.initial)])
     fits = np.vstack(
@@ -76,7 +80,8 @@ def _guess_writers(versions: Versions, place: Int64) -> Reads:
         ]
     )
     lead = (place[wanted.txn] - place[writer])[fits]
-    which, writer = np.broadcast_to(which, fits.shape)[fits], writer[fits]
+    which = np.broadcast_to(which, fits.shape)[fits]
+    writer = writer[fits]
     worst_first = order_by(np.where(lead > 0, -lead, lead - len(place)))
     guessed = reads.writer.copy()
     guessed[ambiguous[which[worst_first]]] = writer[worst_first]
@@ -84,12 +89,16 @@ def _guess_writers(versions: Versions, place: Int64) -> Reads:
 
 
 def _decide(versions: Versions, reads: Reads, level: str, budget: Budget) -> Decision:
-    txns, writes, nodes = versions.txns, versions.writes, Nodes(len(versions.txns) + 1)
-    hint, reads = likely_order(txns), reads.by("txn", "key")
+    txns = versions.txns
+    writes = versions.writes
+    nodes = Nodes(len(versions.txns) + 1)
+    hint = likely_order(txns)
+    reads = reads.by("txn", "key")
     seen = reads_from(txns, reads) + versions.lists.earlier_elements(reads)
     in_sessions = versions.levels != "elle" or level == "causal"
     given = [seen, sessions(txns)] if in_sessions else [seen]
-    sweep, reason = _Sweep(versions, reads), None
+    sweep = _Sweep(versions, reads)
+    reason = None
     if level == "causal":
         causes = Graph(nodes, given, budget)
         if (order := causes.sorted(hint)) is None:
@@ -114,7 +123,9 @@ class _Sweep:
     """Finds what readers had seen. The reads are sorted by transaction and key."""
 
     def __init__(self, versions: Versions, reads: Reads) -> None:
-        self.txns, self.writes, self.reads = versions.txns, versions.writes, reads
+        self.txns = versions.txns
+        self.writes = versions.writes
+        self.reads = reads
 
     @cached_property
     def session(self) -> Int64:
@@ -125,7 +136,9 @@ class _Sweep:
 
     def direct(self, seen: Edges, atomic: bool) -> Pairs:
         """A transaction has seen those that it read from: from that read on or, if atomic, from its start."""
-        reads, writes, n = self.reads, self.writes, len(self.txns)
+        reads = self.reads
+        writes = self.writes
+        n = len(self.txns)
         first_seen, by_reader = adjacency(n, seen.head, np.arange(len(seen), dtype=np.int32))
         first_read, read_keys = adjacency(n, reads.txn, reads.key)
         first_write, by_writer = adjacency(n, writes.txn, np.arange(len(writes), dtype=np.int32))
@@ -133,30 +146,40 @@ class _Sweep:
             atomic, len(self.txns.keys), first_seen, seen.tail[by_reader], seen.to[by_reader], first_read, read_keys,
             narrow(reads.writer), narrow(reads.at), first_write, narrow(writes.key[by_writer]),
         )  # fmt: skip
-        pairs, run = np.empty((len(reads), 2), np.int32), kernels("visibility", work=16 * len(seen))
+        pairs = np.empty((len(reads), 2), np.int32)
+        run = kernels("visibility", work=16 * len(seen))
         while (size := run.seen_directly(*arguments, pairs)) > len(pairs):
             pairs = np.empty((size, 2), np.int32)
-        write, read = by_writer[pairs[:size, 0]], pairs[:size, 1]
+        write = by_writer[pairs[:size, 0]]
+        read = pairs[:size, 1]
         order = order_by(reads.txn[read], writes.txn[write])
         return write[order], read[order]
 
     def own_session(self) -> Pairs:
         """A transaction has seen the earlier transactions of its session."""
-        writes, reads, width = self.writes, self.reads, len(self.txns) + 1
-        order, turn = np.flatnonzero(self.txns.ok[writes.txn]), inverse_permutation(self.txns.by_session)
+        writes = self.writes
+        reads = self.reads
+        width = len(self.txns) + 1
+        order = np.flatnonzero(self.txns.ok[writes.txn])
+        turn = inverse_permutation(self.txns.by_session)
         written = paired(writes.key, turn[writes.txn], width)
         order = order[order_by(written[order])]
-        by_key, last = order_by(reads.key), np.empty(len(reads), np.int64)  # Sorted queries stay in the cache.
+        # Sorted queries stay in the cache.
+        by_key = order_by(reads.key)
+        last = np.empty(len(reads), np.int64)
         last[by_key] = np.searchsorted(written[order], paired(reads.key, turn[reads.txn], width)[by_key]) - 1
         read = np.flatnonzero(last >= 0)
-        write, client = order[last[read]], self.txns.execution.operations.process[reads.txn[read]]
+        write = order[last[read]]
+        client = self.txns.execution.operations.process[reads.txn[read]]
         same = (writes.key[write] == reads.key[read]) & (self.session[writes.txn[write]] == client)
         same &= writes.txn[write] != reads.writer[read]
         return write[same], read[same]
 
     def causal(self, causes: Graph, order: Int64) -> tuple[Pairs, Statement | None]:
         """A transaction has seen its whole causal past. Also returns why there may be more pairs, if that is so."""
-        txns, writes, reads = self.txns, self.writes, self.reads
+        txns = self.txns
+        writes = self.writes
+        reads = self.reads
         source = np.where(reads.writer == txns.initial, NONE, reads.writer)
         past = CausalPast(order, (causes.tail, causes.head), np.append(self.session, 0), (reads.txn, reads.key, source))
         followed = np.flatnonzero(isin(writes.txn, causes.tail))

@@ -114,7 +114,8 @@ class Leadership:
         """Each failed election as JSON."""
         names = self.trace.get("name")
         for attempts in self.elections:
-            first, last = self._earliest_first(attempts.at)[0], self._earliest_first(attempts.until)[-1]
+            first = self._earliest_first(attempts.at)[0]
+            last = self._earliest_first(attempts.until)[-1]
             yield {
                 "term": int(attempts.term[0]) if attempts.term[0] >= 0 else None,
                 "candidates": [self.name(code) for code in unique(attempts.candidate).tolist()],
@@ -170,7 +171,8 @@ def _measure(roles: Roles, names: Sequence[str], trace: Trace, rows: Int64) -> l
     """Measures all sections of a view at once. `names` has the name of the group in each."""
     if not len(rows):
         return []
-    sections, time = roles.view.sections, times_of(roles.view)
+    sections = roles.view.sections
+    time = times_of(roles.view)
     reigns = reigns_of(roles, time)
     failed = failed_candidacies(roles, reigns)
     vacancies = vacancies_of(roles, reigns, failed.at, time)
@@ -224,7 +226,8 @@ def _first(entries: Iterator[Entry]) -> list[Entry]:
 
 def _describe_leaders(groups: Sequence[Leadership]) -> str:
     """``n1 led term 1, then n3 (term 4)``."""
-    total, word = sum(len(group.reigns) for group in groups), groups[0].roles.word
+    total = sum(len(group.reigns) for group in groups)
+    word = groups[0].roles.word
     if not total:
         return "no leader is recorded"
     if names := {group.group for group in groups} - {""} if len(groups) > 1 else set():
@@ -232,7 +235,8 @@ def _describe_leaders(groups: Sequence[Leadership]) -> str:
         return f"{count(changes, 'change')} of leader in {count(len(names), 'group')}"
     if total > MAX_NAMED:
         last = next(group for group in reversed(groups) if len(group.reigns))
-        leader, term = last.name(last.reigns.leader[-1]), int(last.reigns.term[-1])
+        leader = last.name(last.reigns.leader[-1])
+        term = int(last.reigns.term[-1])
         return f"{count(total, 'leader')} elected, most recently {leader}" + (f" ({word} {term})" if term >= 0 else "")
     reigns = [
         reign.leader + ("" if reign.term is None else f" ({word} {reign.term})")

@@ -73,15 +73,20 @@ def _terms(view: Timeline, at: Int64, term: Int64) -> _Terms:
 
 def failed_candidacies(roles: Roles, reigns: Reigns) -> Candidacies:
     """The candidacies for terms that no known process led, and the pre-votes that had to be repeated. O(n)."""
-    view, at = roles.view, np.flatnonzero(roles.stands)
+    view = roles.view
+    at = np.flatnonzero(roles.stands)
     stop = next_stop(roles.campaigns & ~roles.stands & ~view.first, at)
     until = np.minimum(stop, len(view.rows) - 1)
     ended = (stop < len(view.rows)) & ~view.first[until]
     repeated = roles.stands[until] & (roles.tentative[until] == roles.tentative[at])
-    term, tentative = roles.term[at], roles.tentative[at]
+    term = roles.term[at]
+    tentative = roles.tentative[at]
     was_led = _terms(view, at, term).among(_terms(view, reigns.at, reigns.term), "section", "term") & (term >= 0)
     lost = ended & np.where(tentative, repeated, ~roles.leads[until] & ~was_led)
-    at, until, term, tentative = at[lost], until[lost], term[lost], tentative[lost]
+    at = at[lost]
+    until = until[lost]
+    term = term[lost]
+    tentative = tentative[lost]
     alone = np.where(tentative | (term < 0), view.process[at], -1)
     # Candidacies without a term cannot be matched with each other.
     election = combine_codes(view.sections.of(at), term, alone, np.where(term < 0, at, -1))
@@ -94,7 +99,8 @@ def failed_candidacies(roles: Roles, reigns: Reigns) -> Candidacies:
 def _reasons(roles: Roles, failed: Candidacies) -> Int64:
     view = roles.view
     section = view.sections.of(failed.at)
-    asked, answered = _contacts(view, failed, REQUESTS, Kind.SEND), _contacts(view, failed, RESPONSES, Kind.RECEIVE)
+    asked = _contacts(view, failed, REQUESTS, Kind.SEND)
+    answered = _contacts(view, failed, RESPONSES, Kind.RECEIVE)
     refusal = _refusals(view, failed, asked) if isinstance(view, ServerStates) else np.full(len(asked), NOT_RECORDED)
 
     def peers(chosen: Bool) -> Int64:
@@ -130,21 +136,24 @@ def _contacts(view: Timeline, failed: Candidacies, names: tuple[str, ...], kind:
     at = np.flatnonzero(view.named(*names) & view.kind(kind))
     candidacy = np.searchsorted(failed.at, at, side="right") - 1
     during = (candidacy >= 0) & (at <= failed.until[candidacy])
-    at, candidacy = at[during], candidacy[during]
+    at = at[during]
+    candidacy = candidacy[during]
     contacts = _Contacts(at, candidacy, view.texts("peer", lambda name: view.codes.get(name, -1), at))
     return contacts[(contacts.peer >= 0) & (contacts.peer != view.process[at])].first("candidacy", "peer")
 
 
 def _refusals(raft: ServerStates, failed: Candidacies, asked: _Contacts) -> Int64:
     """For each request, why the voter's recorded state did not let it vote: `STALE_LOG`, `SPLIT_VOTE` or neither."""
-    term, is_pre_vote = raft.numbers("raft.message_term"), raft.named("raft.pre_vote")
+    term = raft.numbers("raft.message_term")
+    is_pre_vote = raft.named("raft.pre_vote")
     at = np.flatnonzero(raft.named(*REQUESTS) & raft.kind(Kind.RECEIVE) & (term >= 0))
     candidate = raft.texts("peer", lambda name: raft.codes.get(name, -1), at)
     received = _Asked(at, candidate, raft.process[at], term[at], is_pre_vote[at])
     received = received.first("candidate", "voter", "term", "is_pre_vote")
     sent = _Asked(asked.at, failed.candidate[asked.candidacy], asked.peer, term[asked.at], is_pre_vote[asked.at])
     request, receipt = sent.join(received, "candidate", "voter", "term", "is_pre_vote")
-    at, candidate = received.at[receipt], received.candidate[receipt]
+    at = received.at[receipt]
+    candidate = received.candidate[receipt]
     own_term, own_index = (raft.numbers(f"raft.last_{what}") for what in ("term", "index"))
     own_term, own_index = (raft.carry_forward(values, values >= 0)[at] for values in (own_term, own_index))
     their_term, their_index = (raft.numbers(f"raft.message_{what}")[at] for what in ("log_term", "index"))

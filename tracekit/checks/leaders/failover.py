@@ -45,7 +45,8 @@ def real_elections(execution: Execution) -> bool:
 @rule(Raft, "timing.failover", "failover", applies=real_elections, measured=True, declared=lambda execution: False)
 def failover(raft: Raft) -> Finding:
     """This check only measures and never fails."""
-    changes, stalls = _changes_in_all_groups(raft), outages(raft.execution).tolist()
+    changes = _changes_in_all_groups(raft)
+    stalls = outages(raft.execution).tolist()
     longest = sorted(changes, key=lambda change: -change["duration, ns"])[:MAX_LISTED]
     phrases = [
         (f"re-election of {c['to']}" if c["from"] == c["to"] else f"failover from {c['from']} to {c['to']}")
@@ -80,13 +81,16 @@ def _changes_in_all_groups(whole: Raft) -> list[dict[str, Any]]:
 
 def leader_changes(raft: Raft) -> Changes:
     """Each interval from a leader's last event to the election of its successor. O(n)."""
-    time, leaders = raft.numbers("time_ns"), raft.leaders.by("group", "term")
-    old, new = leaders[:-1], leaders[1:]
+    time = raft.numbers("time_ns")
+    leaders = raft.leaders.by("group", "term")
+    old = leaders[:-1]
+    new = leaders[1:]
     all_timed = raft.count_by_section(raft.members[~raft.shows(time >= 0)[raft.members]]) == 0
     terms = new.term - old.term
     # Otherwise another may have led in between.
     succeeds = (old.group == new.group) & ((terms == 1) | ((terms > 1) & all_timed[new.group]))
-    old, new = old[succeeds], new[succeeds]
+    old = old[succeeds]
+    new = new[succeeds]
     change, in_reign = expand_ranges(old.at, next_stop(raft.still_leads, old.at))
     is_alive = (time[in_reign] >= 0) & (time[in_reign] <= time[new.at[change]])
     last_seen = np.full(len(new), -1)
@@ -109,18 +113,23 @@ def outages(execution: Execution) -> Int64:
 
     Idle periods do not count.
     """
-    operations, clock = execution.operations, execution.trace.get("time_ns")
+    operations = execution.operations
+    clock = execution.trace.get("time_ns")
     assert clock is not None, "the check applies only then"
     timed = (operations.completion >= 0) & clock.present[operations.row] & clock.present[operations.completion]
-    begin, end = clock.values[operations.row[timed]], clock.values[operations.completion[timed]]
+    begin = clock.values[operations.row[timed]]
+    end = clock.values[operations.completion[timed]]
     ok = operations.outcome[timed] == Outcome.OK
     if not ok.any():
         return np.empty(0, np.int64)
     successes = np.sort(end[ok])
     # Period k lies between success k - 1 and success k. It runs from its first attempt to its last.
-    starts, stops = np.append(begin.min(), successes), np.append(successes, end.max())
-    first, last = stops.copy(), starts.copy()
-    opens, closes = np.searchsorted(successes, begin, side="right"), np.searchsorted(successes, end)
+    starts = np.append(begin.min(), successes)
+    stops = np.append(successes, end.max())
+    first = stops.copy()
+    last = starts.copy()
+    opens = np.searchsorted(successes, begin, side="right")
+    closes = np.searchsorted(successes, end)
     np.minimum.at(first, opens, begin)
     np.maximum.at(last, closes, end)
     waiting = np.searchsorted(np.sort(begin), starts) > np.searchsorted(np.sort(end), starts, side="right")

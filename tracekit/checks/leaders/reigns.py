@@ -109,13 +109,15 @@ def next_stop(goes_on: Bool, at: Int64) -> Int64:
 
 def reigns_of(roles: Roles, time: Int64) -> Reigns:
     """The reigns of each section in the order of their terms, or of their times if some have no term. O(n)."""
-    view, leads = roles.view, roles.leads
+    view = roles.view
+    leads = roles.leads
     # The term of a reign may be recorded only after its start.
     same_term = (view.before(roles.term) == roles.term) | (view.before(roles.term) < 0)
     goes_on = leads & (view.before(leads) == 1) & same_term & ~view.kind(Kind.RESTART)
     at = np.flatnonzero(leads & ~goes_on)
     stop = next_stop(goes_on, at)
-    last, following = stop - 1, np.minimum(stop, len(leads) - 1)
+    last = stop - 1
+    following = np.minimum(stop, len(leads) - 1)
     log_ends = (stop == len(leads)) | view.first[following]
     # These events show that the process has lost the lead, but not when.
     noticed_late = view.kind(Kind.RESTART) | view.named("raft.restart", "raft.init", "zab.start", "lock.lack")
@@ -148,7 +150,8 @@ def _with_kills(view: Timeline, reigns: Reigns, time: Int64) -> Reigns:
     first_kill = _first_from(victims, time[kills], reigns.leader, began, "left")
     is_open = (reigns.ending == UNKNOWN) | (reigns.ending == STILL_LEADING)
     hit = is_open & (began >= 0) & (first_kill >= 0) & (time[kills[first_kill]] <= successor)
-    reigns.until[hit], reigns.ending[hit] = kills[first_kill[hit]], CRASHED
+    reigns.until[hit] = kills[first_kill[hit]]
+    reigns.ending[hit] = CRASHED
     return reigns
 
 
@@ -175,9 +178,11 @@ def vacancies_of(roles: Roles, reigns: Reigns, failed: Int64, time: Int64) -> Va
     section = sections.of(reigns.at)
     is_last = _ends_section(section)
     last_event = sections.lowest(np.arange(len(time)), ~time)
-    stands, failed = np.flatnonzero(roles.stands & (time >= 0)), failed[time[failed] >= 0]
+    stands = np.flatnonzero(roles.stands & (time >= 0))
+    failed = failed[time[failed] >= 0]
     recorded = (reigns.ending == CRASHED) | (reigns.ending == STEPPED_DOWN)
-    begins, ends = reigns.until, np.where(is_last, last_event[section], np.roll(reigns.at, -1))
+    begins = reigns.until
+    ends = np.where(is_last, last_event[section], np.roll(reigns.at, -1))
     election = np.append(stands, -1)[_first_from(sections.of(stands), time[stands], section, time[begins], "right")]
     is_between = (election >= 0) & (time[election] <= time[ends])
     begins = np.where(~recorded & is_between, election, begins)

@@ -88,26 +88,32 @@ def raft_roles(raft: ServerStates) -> Roles:
 
 
 def _zab(view: Timeline) -> Roles:
-    lead, look = view.named("zab.lead"), view.named("zab.look")
+    lead = view.named("zab.lead")
+    look = view.named("zab.look")
     ends = view.named("zab.start", "zab.follow")
-    leads, campaigns = _between(view, lead, ends | look), _between(view, look, ends | lead)
+    leads = _between(view, lead, ends | look)
+    campaigns = _between(view, look, ends | lead)
     epoch = np.where(leads, view.carry_forward(view.numbers("zab.epoch"), lead), -1)
     return Roles(view, "epoch", epoch, leads, look, campaigns, campaigns, all_recorded=_is_complete(view))
 
 
 def _paxos(view: Timeline) -> Roles:
-    lead, start = view.named("paxos.lead"), view.named("paxos.start_ballot")
+    lead = view.named("paxos.lead")
+    start = view.named("paxos.start_ballot")
     ballot = view.carry_forward(view.numbers("paxos.ballot"), lead | start)
     outbid = np.maximum(view.numbers("paxos.promised"), view.numbers("paxos.message_promised"))
     ends = (outbid > ballot) & (ballot >= 0)
-    leads, campaigns = _between(view, lead, ends | start), _between(view, start, ends | lead)
+    leads = _between(view, lead, ends | start)
+    campaigns = _between(view, start, ends | lead)
     return Roles(view, "ballot", ballot, leads, start, campaigns, _never(view), all_recorded=_is_complete(view))
 
 
 def _pbft(view: Timeline) -> Roles:
     """A primary shows itself by its proposals. Every replica that asks for a new view takes part in its election."""
-    number, own = view.numbers("pbft.view"), ~view.kind(Kind.RECEIVE)
-    proposes, asks = view.named("pbft.pre_prepare", "pbft.new_view") & own, view.named("pbft.view_change") & own
+    number = view.numbers("pbft.view")
+    own = ~view.kind(Kind.RECEIVE)
+    proposes = view.named("pbft.pre_prepare", "pbft.new_view") & own
+    asks = view.named("pbft.view_change") & own
     enters = view.named("pbft.enter_view")
     current = view.running_max(np.where(proposes | asks | enters, number, -1))
     rises = current != view.before(current)
@@ -118,13 +124,15 @@ def _pbft(view: Timeline) -> Roles:
     primary = np.append(view.process[first[earliest]], -1)[np.searchsorted(numbers, number)]
     proposes &= (view.process == primary) & (number == current)
     stands = asks & rises & view.honest[view.process]
-    leads, campaigns = _between(view, proposes, rises), _between(view, stands, rises | enters | proposes)
+    leads = _between(view, proposes, rises)
+    campaigns = _between(view, stands, rises | enters | proposes)
     return Roles(view, "view", current, leads, stands, campaigns, _never(view), all_recorded=_is_complete(view))
 
 
 def _locks(view: Timeline) -> Roles:
     """The servers of a replicated lock service."""
-    lead, never = view.named("lock.lead"), _never(view)
+    lead = view.named("lock.lead")
+    never = _never(view)
     epoch = view.carry_forward(view.numbers("lock.epoch"), lead)
     leads = _between(view, lead, view.numbers("lock.message_epoch") > epoch)
     return Roles(view, "epoch", epoch, leads, never, never, never, all_recorded=_is_complete(view))
@@ -132,7 +140,8 @@ def _locks(view: Timeline) -> Roles:
 
 def _lease(view: Timeline, name: str, group: str) -> Roles:
     own = (view.texts("lock.name", lambda text: int(text == name)) == 1) & ~view.present("lock.holder")
-    leads, never = _between(view, own & view.named(*HOLDS_LEASE), own & view.named(*LOSES_LEASE)), _never(view)
+    leads = _between(view, own & view.named(*HOLDS_LEASE), own & view.named(*LOSES_LEASE))
+    never = _never(view)
     return Roles(view, "", np.full(len(leads), -1), leads, never, never, never, group, all_recorded=_is_complete(view))
 
 

@@ -70,15 +70,15 @@ def leases(locks: Locks, time: RealTime, events: Events) -> Ends:
     length = np.where(absolute, np.maximum(expires - own, 0), length)
     has_length = (length >= 0) & (events.what != END)
     chosen = np.flatnonzero(has_length | ((events.what == EXTEND) & isin(events.holding, events.holding[has_length])))
-    events, length, has_length = events[chosen], length[chosen], has_length[chosen]
+    events = events[chosen]
+    length = length[chosen]
+    has_length = has_length[chosen]
     ends = Ends.between(events.at, events.holding, events.process, events.at, np.full(len(events), -1))
     ends.renewed[:-1] = np.where(np.diff(ends.holding) == 0, ends.at[1:], -1)
     if not time.clock or not has_length.any():
         return ends
-    measured, last = (
-        _locate_ends(locks, time, ends[has_length], length[has_length]),
-        np.maximum(np.cumsum(has_length) - 1, 0),
-    )
+    measured = _locate_ends(locks, time, ends[has_length], length[has_length])
+    last = np.maximum(np.cumsum(has_length) - 1, 0)
     # An extension without a length does not shorten the lease.
     known = has_length | (measured.holding[last] == ends.holding)
     latest = measured[last]
@@ -101,8 +101,11 @@ def _locate_ends(locks: Locks, time: RealTime, ends: Ends, length: Int64) -> End
         own, timed = time.reading, np.zeros(len(own), np.bool_)
     end = own[ends.at] + length
     since, until = _around(locks, np.flatnonzero(timed), own, ends.at, end)
-    rest, past, seen = end - own[since], np.maximum(own[until] - end, 0), until >= 0
-    early, late = time.reading[since] + _shortest(rest, drift), time.reading[since] + _longest(rest, drift)
+    rest = end - own[since]
+    past = np.maximum(own[until] - end, 0)
+    seen = until >= 0
+    early = time.reading[since] + _shortest(rest, drift)
+    late = time.reading[since] + _longest(rest, drift)
     early = np.where(seen, np.maximum(early, time.reading[until] - _longest(past, drift)), early)
     late = np.where(seen, np.minimum(late, time.reading[until] - _shortest(past, drift)), late)
     early, late = (
@@ -114,14 +117,19 @@ def _locate_ends(locks: Locks, time: RealTime, ends: Ends, length: Int64) -> End
 
 def _around(locks: Locks, timed: Int64, own: Int64, at: Int64, end: Int64) -> tuple[Int64, Int64]:
     """For each end, the process's last event before its clock reached the end, and its first one after, or -1."""
-    since, until, starts = at.copy(), np.full(len(at), -1), locks.execution.program_order.starts
+    since = at.copy()
+    until = np.full(len(at), -1)
+    starts = locks.execution.program_order.starts
     by = np.argsort(at)
-    cases, events = np.searchsorted(at[by], starts), np.searchsorted(timed, starts)
+    cases = np.searchsorted(at[by], starts)
+    events = np.searchsorted(timed, starts)
     for process in np.flatnonzero(np.diff(cases) * np.diff(events)):
-        mine, positions = by[slice(*cases[process : process + 2])], timed[slice(*events[process : process + 2])]
+        mine = by[slice(*cases[process : process + 2])]
+        positions = timed[slice(*events[process : process + 2])]
         first = np.searchsorted(np.maximum.accumulate(own[positions]), end[mine])
         first = np.maximum(first, np.searchsorted(positions, at[mine]) + 1)
-        since[mine], until[mine] = positions[first - 1], np.append(positions, -1)[first]
+        since[mine] = positions[first - 1]
+        until[mine] = np.append(positions, -1)[first]
     return since, until
 
 

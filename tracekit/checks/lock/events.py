@@ -25,8 +25,9 @@ HELD = {"lock.acquire": GRANT, "lock.renew": EXTEND, "lock.leave": END, "lock.la
 """The events that the holder of a lease records."""
 EXCLUSIVE, SHARED, UNCLEAR = range(3)
 MODES = {"exclusive": EXCLUSIVE, "shared": SHARED}
-ACQUIRE, RELEASE = ("acquire", "lock"), ("release", "unlock")
-"""The names of client operations."""
+# The names of client operations.
+ACQUIRE = ("acquire", "lock")
+RELEASE = ("release", "unlock")
 
 
 @immutable
@@ -133,13 +134,19 @@ class Locks(Timeline):
     @cached_property
     def calls(self) -> Calls:
         """The acquire and release operations. One that gets a second response appears twice."""
-        done, positions, none = self.execution.operations, self.positions, np.full(1, -1)
-        asked, answered = np.append(positions, none)[done.invoke], np.append(positions, none)[done.completion]
-        gets, gives = self._called(ACQUIRE), self._called(RELEASE)
+        done = self.execution.operations
+        positions = self.positions
+        none = np.full(1, -1)
+        asked = np.append(positions, none)[done.invoke]
+        answered = np.append(positions, none)[done.completion]
+        gets = self._called(ACQUIRE)
+        gives = self._called(RELEASE)
         again = difference(np.flatnonzero((gets | gives) & self.kind(Kind.OK)), answered)
-        asked, answered = np.append(asked, np.full(len(again), -1)), np.append(answered, again)
+        asked = np.append(asked, np.full(len(again), -1))
+        answered = np.append(answered, again)
         at = np.where(answered >= 0, answered, asked)
-        key, other = self.values("key"), np.where(asked >= 0, asked, at)
+        key = self.values("key")
+        other = np.where(asked >= 0, asked, at)
         lock = np.where(key[at] >= 0, key[at], key[other])
         refused = self.kind(Kind.FAIL) | self._returns_false
         outcome = np.where(refused, NO, np.where(self.kind(Kind.OK), YES, MAYBE))[at]
@@ -167,7 +174,8 @@ class Locks(Timeline):
         that refuses one is saying that the client does not hold the lock.
         """
         calls = self.calls[~self.calls.gets | (self.calls.done == YES)]
-        ends, asked = ~calls.gets, calls.asked >= 0
+        ends = ~calls.gets
+        asked = calls.asked >= 0
         at = np.where(ends & asked, calls.asked, calls.at)
         since = np.where(ends & ~asked & ~self.first[at], at - 1, at)
         none = np.full(len(at), -1)

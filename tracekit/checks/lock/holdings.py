@@ -55,7 +55,8 @@ class Holdings:
     """
 
     def __init__(self, locks: Locks, events: Events, given_back: str, stops: bool) -> None:
-        self.locks, self.given_back = locks, given_back
+        self.locks = locks
+        self.given_back = given_back
         self.time = RealTime(locks, events.at, in_file_order=not given_back)
         events = _assign_holdings(events[self.time.in_order(events.at)], locks.mode)
         heads = events[events.what != END].first("holding")
@@ -82,9 +83,12 @@ class Holdings:
         Without tokens, only the order of events can group them. No end may precede the start, no process may grant a
         token again after recording its end, and all stated modes must agree.
         """
-        events, sure = self.events, np.ones(len(heads) + 1, np.bool_)  # The last entry stands for "no holding".
+        # The last entry stands for "no holding".
+        events = self.events
+        sure = np.ones(len(heads) + 1, np.bool_)
         by_process = events.by("holding", "at")
-        before, after = by_process[:-1], by_process[1:]
+        before = by_process[:-1]
+        after = by_process[1:]
         again = (before.holding == after.holding) & (before.process == after.process)
         sure[after.holding[again & (before.what == END) & (after.what == GRANT)]] = False
         ends = events[(events.what == END) & (events.holding >= 0)]
@@ -93,7 +97,8 @@ class Holdings:
         sure[stated.holding[1:][(np.diff(stated.holding) == 0) & (np.diff(self.locks.mode[stated.at]) != 0)]] = False
         unnamed = events[~identified(events)]
         unnamed = unnamed[self.time.in_order(unnamed.at)].by("lock", "holder")
-        before, after = unnamed[:-1], unnamed[1:]
+        before = unnamed[:-1]
+        after = unnamed[1:]
         loose = (before.lock == after.lock) & (before.holder == after.holder) & ~self.time.before(before.at, after.at)
         sure[:-1] &= ~heads.among(after[loose], "lock", "holder")
         return sure[:-1]
@@ -105,7 +110,8 @@ class Holdings:
         mine = np.flatnonzero((following < len(stops)) & (self.all.holder == self.all.process))
         at = stops[following[mine]]
         same = self.locks.process[at] == self.all.process[mine]
-        at, mine = at[same], mine[same]
+        at = at[same]
+        mine = mine[same]
         return Ends.between(at, mine, self.all.process[mine], at, at)
 
     def over(self, which: Int64, at: Int64) -> Answers:
@@ -133,7 +139,8 @@ class Holdings:
 
         Without a grant, the holder's first report is the start, unless its log may begin in the middle of the holding.
         """
-        locks, all = self.locks, self.all
+        locks = self.locks
+        all = self.all
         begins_late = locks.among(locks.gaps.late_starts)[all.process] | bool(all.begun.any())
         mask: Bool = all.begun | (self.repeated & (all.process == all.holder) & ~(locks.first[all.at] & begins_late))
         return mask
@@ -145,7 +152,8 @@ class Holdings:
         One that states none is exclusive, unless its holder's modes are recorded only elsewhere, such as in its
         requests.
         """
-        locks, events = self.locks, self.events
+        locks = self.locks
+        events = self.events
         stated = events[locks.mode[events.at] >= 0]
         elsewhere = difference(locks.holder[locks.mode > EXCLUSIVE], stated.holder)
         mode = np.where(isin(self.all.holder, elsewhere), UNCLEAR, EXCLUSIVE)
@@ -207,7 +215,8 @@ class Holdings:
     @cached_property
     def vague(self) -> Bool:
         """Events that name no lock although others do, and grants by a lock service that name no holder."""
-        events, locks = self.events, self.locks
+        events = self.events
+        locks = self.locks
         takers = np.flatnonzero(locks.in_run(lambda run: run.shows(run.named("lock.acquire"))))
         serves = locks.kind(Kind.SEND)[events.at] | (~isin(events.process, takers) & (len(takers) > 0))
         to_nobody = (events.what == GRANT) & ~locks.present("lock.holder")[events.at] & serves
@@ -264,9 +273,12 @@ def _assign_holdings(events: Events, mode: Int64) -> Events:
     if (stated >= 0).any():
         stated[events.among(events[stated < 0], "lock", "holder")] = -1
     alike = replace(events, holding=stated).per("lock", "holder", "holding")
-    events, of = alike.facts, alike.of
-    tokens, n = identified(events), len(events)
-    grants, ends = events.what == GRANT, events.what == END
+    events = alike.facts
+    of = alike.of
+    tokens = identified(events)
+    n = len(events)
+    grants = events.what == GRANT
+    ends = events.what == END
     # How many grants are open after each event. An end without a grant does not count.
     total = np.cumsum(np.where(grants, 1, np.where(ends, -1, 0)))
     total -= np.append(0, total)[alike.bounds[:-1]][of]
@@ -275,7 +287,10 @@ def _assign_holdings(events: Events, mode: Int64) -> Events:
     before = np.where(isin(np.arange(n), alike.bounds), 0, np.roll(depth, 1))
     key = np.where(tokens, events.token, np.where(ends, before, depth))
     by = order_by(of, key)
-    events, key, of, tokens = events[by], key[by], of[by], tokens[by]
+    events = events[by]
+    key = key[by]
+    of = of[by]
+    tokens = tokens[by]
     new = np.ones(n, np.bool_)
     new[1:] = (np.diff(of) != 0) | (np.diff(key) != 0)
     new[1:] |= ~tokens[1:] & ((events.what[1:] == GRANT) | (events.what[:-1] == END))

@@ -16,8 +16,9 @@ from tracekit.trace.schema import Kind
 
 MAX_PAIRS = 5_000_000
 """The most pairs of holdings that are compared. Cases that would need more stay undecided."""
-LONG_PAUSE, MAX_PAUSES = 2.5, 1000
-"""A holder that skips two of its regular reports may not have had the lock then. This many pauses are looked at."""
+# A holder that skips two of its regular reports may not have had the lock then. This many pauses are looked at.
+LONG_PAUSE = 2.5
+MAX_PAUSES = 1000
 SHORT_LEASE = 3
 """A run declares its system's default lease. People are assumed to configure no less than a third of it."""
 GIVEN_BACK = ("lock.leave", "lock.release_request", "lock.release_message", "lock.release")
@@ -42,7 +43,9 @@ class Overlaps(Facts):
     why: Int64
 
 
-UNORDERED, UNSURE, BEGINS_LATE = 0, 7, 8
+UNORDERED = 0
+UNSURE = 7
+BEGINS_LATE = 8
 WHY = (
     Statement(Why.ORDER_UNKNOWN, "neither messages nor a clock order it relative to {event}"),
     Statement(
@@ -87,7 +90,8 @@ def why_undecided(holdings: Holdings, result: Overlaps, cases: Bool) -> Statemen
     """Why the first of these cases is undecided; None if there is none."""
     for case in np.flatnonzero(cases)[:1]:
         pair = [result.holding[case], result.other[case]]
-        (first, second), event = holdings.holders(*pair), holdings.locks.event(holdings.all.at[pair[1]])
+        first, second = holdings.holders(*pair)
+        event = holdings.locks.event(holdings.all.at[pair[1]])
         why = WHY[result.why[case]]
         return why.reworded(why.format(first=first, second=second, event=event, name=holdings.given_back))
     return None
@@ -99,39 +103,49 @@ def overlaps(holdings: Holdings) -> Overlaps:
     This is O(h) if no two overlap: a holding that ended before the next one began also ended before all later ones.
     Later holdings whose order is uncertain are compared one by one.
     """
-    h, all, time = len(holdings), holdings.all, holdings.time
+    h = len(holdings)
+    all = holdings.all
+    time = holdings.time
     result = Overlaps(all.at, np.arange(h), np.full(h, YES), np.full(h, -1), np.zeros(h, np.int64))
     loose = 1 + np.flatnonzero(~(time.before(all.at[:-1], all.at[1:]) & holdings.start_known[1:] & all.sure[1:]))
     following = np.append(loose, h)[np.searchsorted(loose, np.arange(h), side="right")]
-    last, first = np.searchsorted(all.lock, all.lock, side="right"), np.arange(h)
-    second, compared = first + 1, 0
+    last = np.searchsorted(all.lock, all.lock, side="right")
+    first = np.arange(h)
+    second = first + 1
+    compared = 0
     shared = (holdings.mode == SHARED) & all.sure
     writers = np.append(np.flatnonzero(~shared), h)
     while len(first) and compared <= MAX_PAIRS:
         second = np.where(shared[first], writers[np.searchsorted(writers, second)], second)
         inside = second < last[first]
-        first, second = first[inside], second[inside]
+        first = first[inside]
+        second = second[inside]
         compared += len(first)
-        over, others = _over_before(holdings, first, second), all.holder[first] != all.holder[second]
+        over = _over_before(holdings, first, second)
+        others = all.holder[first] != all.holder[second]
         apart, why, going = _apart(holdings, first, second, over) if others.any() else (over, over, others)
         worse = others & (apart < result.apart[first])
         for column, values in ((result.apart, apart), (result.other, second), (result.why, why)):
             column[first[worse]] = values[worse]
         second = np.where((over == YES) & all.sure[first], following[second], second + 1)
-        first, second = first[going | ~others], second[going | ~others]
+        first = first[going | ~others]
+        second = second[going | ~others]
     result.apart[first] = np.minimum(result.apart[first], MAYBE)  # Too many to compare.
     return result
 
 
 def _apart(holdings: Holdings, first: Int64, second: Int64, over: Answers) -> tuple[Answers, Int64, Bool]:
     """Whether each pair of holdings is disjoint, why that is undecided, and whether `first` needs more comparisons."""
-    all, at = holdings.all, holdings.all.at
-    apart, why = over.copy(), np.full(len(first), UNORDERED)
+    all = holdings.all
+    at = holdings.all.at
+    apart = over.copy()
+    why = np.full(len(first), UNORDERED)
     why[holdings.repeated[second] & ~holdings.start_known[second] & (over == MAYBE)] = BEGINS_LATE
     open_ = np.flatnonzero(over != YES)
     apart[open_] = np.maximum(apart[open_], _over_before(holdings, second[open_], first[open_]))
     unsure = ~(all.sure[first] & all.sure[second])
-    apart[unsure], why[unsure] = MAYBE, UNSURE
+    apart[unsure] = MAYBE
+    why[unsure] = UNSURE
     apart[holdings.void[first] | holdings.void[second]] = YES
     settled = ~all.sure[first]
     lasting = (granted_again, _ended_unrecorded, _recorded_twice, _log_ends_first)  # These explain later overlaps too.
@@ -139,12 +153,14 @@ def _apart(holdings: Holdings, first: Int64, second: Int64, over: Answers) -> tu
         cases = np.flatnonzero(apart == NO)
         if not len(cases):
             break
-        one, other = first[cases], second[cases]
+        one = first[cases]
+        other = second[cases]
         explained = may_explain(holdings, one, at[other], other)
         settled[cases[explained]] = may_explain in lasting
         either = np.flatnonzero(~explained & ~holdings.time.before(at[one], at[other]))
         explained[either] = may_explain(holdings, other[either], at[one[either]], one[either])
-        apart[cases[explained]], why[cases[explained]] = MAYBE, reason
+        apart[cases[explained]] = MAYBE
+        why[cases[explained]] = reason
     return apart, why, ~settled & (apart != NO)
 
 
@@ -162,11 +178,13 @@ def _fell_silent(holdings: Holdings, which: Int64, at: Int64) -> Bool:
     That ends the holding of one that reports its state. If the run declares `bounds.lease_ns`, it ends that of any
     holder whose first lease has run out.
     """
-    locks, time = holdings.locks, holdings.time
+    locks = holdings.locks
+    time = holdings.time
     lease = locks.trace.run.bounds.get("lease_ns")
     if lease is None and not holdings.repeated.any():
         return np.zeros(len(which), np.bool_)
-    mine, last = holdings.all[which], _last_events(holdings, which)
+    mine = holdings.all[which]
+    last = _last_events(holdings, which)
     lapsed = holdings.repeated[which]
     if lease is not None:
         lapsed |= time.shows(time.reading[mine.at] + lease, mine.process, at) == YES
@@ -179,7 +197,8 @@ def _fell_silent(holdings: Holdings, which: Int64, at: Int64) -> Bool:
 
 def _lease_is_fresh(holdings: Holdings, which: Int64, at: Int64) -> Bool:
     """Whether each event comes so soon after its grant that even a much shorter lease would outlast a killed holder."""
-    mine, time = holdings.all[which], holdings.time
+    mine = holdings.all[which]
+    time = holdings.time
     lease = holdings.locks.trace.run.bounds.get("lease_ns")
     if lease is None:
         return np.zeros(len(which), np.bool_)
@@ -189,7 +208,8 @@ def _lease_is_fresh(holdings: Holdings, which: Int64, at: Int64) -> Bool:
 
 def _last_events(holdings: Holdings, which: Int64) -> Int64:
     """The last event of the process that records each holding, before that process starts again."""
-    locks, at = holdings.locks, holdings.all.at[which]
+    locks = holdings.locks
+    at = holdings.all.at[which]
     starts = np.append(np.flatnonzero(locks.first | locks.kind(Kind.RESTART)), len(locks.rows))
     last: Int64 = starts[np.searchsorted(starts, at, side="right")] - 1
     return last
@@ -197,11 +217,13 @@ def _last_events(holdings: Holdings, which: Int64) -> Int64:
 
 def _claims_throughout(holdings: Holdings, which: Int64, at: Int64) -> Bool:
     """Whether each holder says on both sides of its event that it has the lock, without an unusual pause."""
-    claims, time = holdings.claims, holdings.time
+    claims = holdings.claims
+    time = holdings.time
     throughout = np.zeros(len(which), np.bool_)
     for case in np.flatnonzero(holdings.repeated[which] & bool(time.clock))[:MAX_PAUSES].tolist():
         mine = claims.at[slice(*np.searchsorted(claims.holding, [which[case], which[case] + 1]))]
-        pauses, after = np.diff(time.reading[mine]), time.before(np.full(len(mine), at[case]), mine)
+        pauses = np.diff(time.reading[mine])
+        after = time.before(np.full(len(mine), at[case]), mine)
         if after.any() and not after[0]:
             usual = np.sort(pauses)[(len(pauses) - 1) // 2]
             throughout[case] = pauses[after.argmax() - 1] <= LONG_PAUSE * usual
@@ -216,15 +238,20 @@ def granted_again(holdings: Holdings, which: Int64, at: Int64, until: Int64 | in
 
     until: the number of the first holding that begins after the event, if the order of holdings is total.
     """
-    all, h, time = holdings.all, len(holdings), holdings.time
+    all = holdings.all
+    h = len(holdings)
+    time = holdings.time
     whose, by = holdings.by_holder
-    low, high = whose[which], whose[which] + h
+    low = whose[which]
+    high = whose[which] + h
     if time.total:  # Only the holdings in between matter.
         low, high = low + which, low + np.maximum(which, until)
     low, high = np.searchsorted((whose + np.arange(h))[by], [low, high])
     affordable = np.cumsum(high - low) <= MAX_PAIRS
     case, again = expand_ranges(low, np.where(affordable, high, low))
-    again, mine, at = by[again], all.at[which[case]], at[case]
+    again = by[again]
+    mine = all.at[which[case]]
+    at = at[case]
     may = (all.at[again] != mine) & ~time.before(all.at[again], mine) & ~time.before(at, all.at[again])
     may &= ~time.before(at, mine) & (holdings.over(again, at) != NO)
     possible = ~affordable
@@ -239,7 +266,9 @@ def _ended_unrecorded(holdings: Holdings, which: Int64, at: Int64, other: Int64)
     A lease is assumed to last its full length unless something shows that locks are released early. An event may say
     so, or the first of two overlapping holders may be granted the lock again, which means that it no longer had it.
     """
-    mine, events, ends = holdings.all[which], holdings.events, holdings.ends
+    mine = holdings.all[which]
+    events = holdings.events
+    ends = holdings.ends
     missed = may_have_missed(holdings, holdings.given_back, mine.process, mine.holder, at)
     missed &= ~isin(which, events.holding[events.what == END]) & ~_claims_throughout(holdings, which, at)
     if "lease_ns" in holdings.locks.trace.run.bounds:  # Its holder has the lock for as long as it runs.
@@ -261,7 +290,8 @@ def may_have_missed(holdings: Holdings, name: str, process: Int64, holder: Int64
 
     process: who records the holding. Unless that is the holder, any process that grants locks to others counts too.
     """
-    locks, events = holdings.locks, holdings.events
+    locks = holdings.locks
+    events = holdings.events
     if not holdings.given_back:
         return np.zeros(len(at), np.bool_)
     quiet = ~locks.in_run(lambda run: run.shows(run.named(name))) | locks.assumed_whole.lost_sends
@@ -294,7 +324,8 @@ def _log_ends_first(holdings: Holdings, which: Int64, at: Int64, other: Int64) -
 
     Neither a crash nor a lease that expires at the service leaves a line in the holder's log.
     """
-    mine, locks = holdings.all[which], holdings.locks
+    mine = holdings.all[which]
+    locks = holdings.locks
     last = (locks.execution.program_order.starts[1:] - 1)[mine.process]
     ends = locks.among(locks.gaps.declared_ends)
     leased = isin(which, holdings.ends.holding[~holdings.ends.recorded])  # A lease lasts even after a crash.
@@ -305,15 +336,18 @@ def _log_ends_first(holdings: Holdings, which: Int64, at: Int64, other: Int64) -
 
 def _mode_unclear(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> Bool:
     """Whether two holdings may be compatible, as a database's intention locks are."""
-    one, two = holdings.mode[which], holdings.mode[other]
+    one = holdings.mode[which]
+    two = holdings.mode[other]
     unclear: Bool = (one == UNCLEAR) | (two == UNCLEAR)
     return unclear
 
 
 def _downgraded(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> Bool:
     """Whether a writer's shared grant may have replaced its exclusive one before a reader came, as with flock."""
-    all, shared = holdings.all, holdings.mode == SHARED
-    whose, h = holdings.by_holder[0], len(holdings)
+    all = holdings.all
+    shared = holdings.mode == SHARED
+    whose = holdings.by_holder[0]
+    h = len(holdings)
     readers = np.append(np.sort((whose + np.arange(h))[shared]), (h + 1) ** 2)
     following = readers[np.searchsorted(readers, whose[which] + which)] - whose[which]
     may: Bool = shared[other] & (following < h) & ~holdings.ended_by_mode[which]
@@ -328,7 +362,9 @@ def certain(holdings: Holdings, result: Overlaps) -> Bool:
     second. Each records an end only once. With a token, that end therefore belongs to this grant. Without one, both an
     end and a new grant would have to be missing.
     """
-    events, missing, vague = holdings.events, holdings.locks.gaps.missing_row_count, holdings.vague_ones
+    events = holdings.events
+    missing = holdings.locks.gaps.missing_row_count
+    vague = holdings.vague_ones
     if missing is None:
         return np.zeros(len(result), np.bool_)
     if SAMPLED in holdings.locks.trace.run.other:  # One loss may stand for any number of events.
@@ -336,7 +372,8 @@ def certain(holdings: Holdings, result: Overlaps) -> Bool:
     clear = result[(result.apart == NO) & ~vague[result.holding] & ~vague[result.other]]
     ends = events[(events.what == END) & ((events.token >= 0) | (missing + int(holdings.vague.sum()) < 2))]
     case, end = clear.join(ends, "holding")
-    second, after = holdings.all.at[clear.other[case]], ends[end]
+    second = holdings.all.at[clear.other[case]]
+    after = ends[end]
     once = (after.process == holdings.locks.process[second]) | (after.process == after.holder)
     proven = clear.holding[case[once & holdings.time.before(second, after.at)]]
     return isin(result.holding, proven)

@@ -39,9 +39,11 @@ def holdings_around(locks: Locks, positions: Sequence[int]) -> dict[str, Any] | 
     holdings = max(readings, key=lambda one: int(isin(positions, one.all.at).sum()))
     last = positions[-1]
     if holdings.time.clock:
-        reading, known = holdings.time.reading, holdings.time.known
+        reading = holdings.time.reading
+        known = holdings.time.known
     else:  # The events of one process, such as the lock's server, are ordered without a clock.
-        reading, known = np.arange(len(locks.rows)), locks.process == locks.process[last]
+        reading = np.arange(len(locks.rows))
+        known = locks.process == locks.process[last]
     if not len(holdings) or not known[list(positions)].all():
         return None
     same = np.flatnonzero((holdings.all.lock == locks.lock[last]) & known[holdings.all.at])
@@ -65,7 +67,8 @@ def holdings_around(locks: Locks, positions: Sequence[int]) -> dict[str, Any] | 
 
 
 def _holding(locks: Locks, holdings: Holdings, reading: NDArray[np.int64], which: int, last: int) -> dict[str, Any]:
-    at, token = int(holdings.all.at[which]), int(holdings.all.token[which])
+    at = int(holdings.all.at[which])
+    token = int(holdings.all.token[which])
     ends = holdings.ends[(holdings.ends.holding == which) & (holdings.ends.renewed < 0)]
     times = np.where(ends.recorded, reading[ends.at], ends.early if holdings.time.clock else MAX_READING)
     times = times[np.abs(times) < MAX_READING]

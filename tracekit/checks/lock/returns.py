@@ -37,7 +37,8 @@ class Releases(Facts):
 
 def returns(holdings: Holdings) -> Releases:
     """The lock.release events or, if the holdings come from operations, the releases that succeeded."""
-    locks, events = holdings.locks, holdings.events
+    locks = holdings.locks
+    events = holdings.events
     if holdings.given_back:
         events = events[locks.named("lock.release")[events.at]]
         by = locks.texts("lock.by", lambda name: locks.codes.get(name, -1))[events.at]
@@ -53,14 +54,16 @@ def returns(holdings: Holdings) -> Releases:
 
 def judge_releases(holdings: Holdings, given: Releases) -> tuple[Answers, Int64]:
     """Whether each release was by the holder or took the lock from nobody, and otherwise whose holding it ended."""
-    answers, victim = np.full(len(given), YES), given.holding.copy()
+    answers = np.full(len(given), YES)
+    victim = given.holding.copy()
     answers[(given.holder >= 0) & (given.holder != given.who)] = NO
     stray = np.flatnonzero((answers == YES) & (given.holding < 0) & ~_may_have(holdings, given))
     few = max(1, MAX_PAIRS // max(1, len(holdings)))
     answers[stray[few:]] = MAYBE
     stray = stray[:few]
     case, which = given[stray].join(holdings.all, "lock")
-    release, holding = given[stray[case]], holdings.all[which]
+    release = given[stray[case]]
+    holding = holdings.all[which]
     began = holdings.time.passed(holding.at, holding.at, np.maximum(release.asked, 0))
     began[release.asked < 0] = MAYBE
     had = np.minimum(began, YES - holdings.over(which, release.at))
@@ -90,6 +93,7 @@ def _may_have(holdings: Holdings, given: Releases) -> Bool:
         return np.zeros(len(given), np.bool_)
     calls = holdings.locks.calls
     calls = calls[np.where(calls.gets, calls.done != NO, calls.done == YES)].by("process", "lock", "at")
-    before, after = calls[:-1], calls[1:]
+    before = calls[:-1]
+    after = calls[1:]
     got = before.gets & (before.process == after.process) & (before.lock == after.lock)
     return isin(given.at, after.at[got])

@@ -54,13 +54,18 @@ def mutual_exclusion(locks: Locks) -> Finding:
 
     def describe(case: int) -> Violation:
         pair = [cases.holding[case], cases.other[case]]
-        (first, second), (one, two), tokens = holdings.all.at[pair], holdings.holders(*pair), holdings.all.token[pair]
-        lock, ends, lasts = locks.lock_name(first), holdings.ended(pair[0]), holdings.lasts(pair[0], second)
+        first, second = holdings.all.at[pair]
+        one, two = holdings.holders(*pair)
+        tokens = holdings.all.token[pair]
+        lock = locks.lock_name(first)
+        ends = holdings.ended(pair[0])
+        lasts = holdings.lasts(pair[0], second)
         how = f": {one}'s lease had {duration(lasts)} left" if lasts else ", with no release or expiry in between"
         if len(ends):
             released = locks.named("lock.release")[ends[0]]
             how = f" ({one} {'released it only at' if released else 'held it until'} {locks.event(ends[0])})"
-        skew, subject = holdings.excuse(*pair), locks.lock_name(first, unnamed="The lock")
+        skew = holdings.excuse(*pair)
+        subject = locks.lock_name(first, unnamed="The lock")
         return lock_violation(
             locks, "held-by-two",
             f"{subject} was granted to {two} while {one} still held it{how}.{skew_note(skew)}",
@@ -89,8 +94,12 @@ def owner_release(locks: Locks) -> Finding:
     answers, victim = judge_releases(holdings, given)
 
     def describe(case: int) -> Violation:
-        at, asked, by, whose = int(given.at[case]), int(given.asked[case]), locks.names[given.who[case]], victim[case]
-        lock, holder = locks.lock_name(at), holdings.all.holder[whose] if whose >= 0 else given.holder[case]
+        at = int(given.at[case])
+        asked = int(given.asked[case])
+        by = locks.names[given.who[case]]
+        whose = victim[case]
+        lock = locks.lock_name(at)
+        holder = holdings.all.holder[whose] if whose >= 0 else given.holder[case]
         begins = [(p, locks.begins(p)) for p in holdings.all.at[[whose]]] if whose >= 0 else []
         releases = [(at, locks.text(at))]
         if asked != at:
@@ -132,13 +141,16 @@ class _Extensions(Facts):
 
 
 def _extensions(holdings: Holdings) -> _Extensions:
-    locks, events = holdings.locks, holdings.events
+    locks = holdings.locks
+    events = holdings.events
     extends = events[events.what == EXTEND]
-    expired, unordered = np.full(len(extends), -1), np.zeros(len(extends), np.bool_)
+    expired = np.full(len(extends), -1)
+    unordered = np.zeros(len(extends), np.bool_)
     extensions = _Extensions(extends.at, extends.lock, extends.holder, extends.token, expired, unordered)
     expiries = events[locks.named("lock.expire")[events.at] & (events.token >= 0)]
     case, expiry = extensions.join(expiries, "lock", "holder", "token")
-    first, second = expiries.at[expiry], extends.at[case]
+    first = expiries.at[expiry]
+    second = extends.at[case]
     before = locks.execution.happens_before.precedes(locks.rows[first], locks.rows[second])
     extensions.expired[case[before]] = first[before]
     if locks.by_column:
@@ -149,7 +161,8 @@ def _extensions(holdings: Holdings) -> _Extensions:
 @lock_rule("lock.lease", "lease", applies=occurs("lock.acquire", "lock.extend"))
 def lease(locks: Locks) -> Finding:
     """No two holders have a lease on a lock at the same time, and an expired lease is never extended."""
-    holdings, extensions = locks.execution.derive(held), _extensions(locks.execution.derive(decided))
+    holdings = locks.execution.derive(held)
+    extensions = _extensions(locks.execution.derive(decided))
     cases = locks.in_file_order(overlaps(holdings))
     # Clocks always leave some uncertainty. A possible overlap is counted, but is not a violation.
     possible = (cases.apart == MAYBE) & (cases.why == UNORDERED) & (holdings.time.clock != "")
@@ -158,7 +171,9 @@ def lease(locks: Locks) -> Finding:
     number = int(possible.sum())
 
     def extended(case: int) -> Violation:
-        at, holder, token = extensions.at[case], locks.names[extensions.holder[case]], extensions.token[case]
+        at = extensions.at[case]
+        holder = locks.names[extensions.holder[case]]
+        token = extensions.token[case]
         lock = locks.lock_name(at)
         return lock_violation(
             locks,
@@ -171,8 +186,11 @@ def lease(locks: Locks) -> Finding:
 
     def overlap(case: int) -> Violation:
         pair = [cases.holding[case], cases.other[case]]
-        (first, second), (one, two) = holdings.all.at[pair], holdings.holders(*pair)
-        lock, ends, lasts = locks.lock_name(first), holdings.ended(pair[0])[:1], holdings.lasts(pair[0], second)
+        first, second = holdings.all.at[pair]
+        one, two = holdings.holders(*pair)
+        lock = locks.lock_name(first)
+        ends = holdings.ended(pair[0])[:1]
+        lasts = holdings.lasts(pair[0], second)
         left = f": by {one}'s clock its lease had at least {duration(lasts)} left" if lasts else ""
         skew = holdings.excuse(*pair)
         return lock_violation(
@@ -237,7 +255,8 @@ def _number_grants(holdings: Holdings, name: str) -> tuple[_Numbered, Int64, Ans
     exclusive = holdings.all[holdings.all.begun & (holdings.mode == EXCLUSIVE) & ~holdings.vague_ones[:-1]]
     numbered = _Numbered(exclusive.at, exclusive.lock, exclusive.holder, holdings.locks.numbers(name)[exclusive.at])
     numbered = numbered[numbered.number >= 0]
-    top, time = _largest(numbered), holdings.time
+    top = _largest(numbered)
+    time = holdings.time
     answers = np.where(numbered.number[top] <= numbered.number, YES, NO)
     answers[(answers == NO) & ~time.before(numbered.at[top], numbered.at)] = MAYBE
     loose = 1 + np.flatnonzero((np.diff(numbered.sequence) == 0) & ~time.before(numbered.at[:-1], numbered.at[1:]))
@@ -256,7 +275,8 @@ def timestamp_order(locks: Locks) -> Finding:
 
     def describe(case: int) -> Violation:
         pair = grants[[top[case], case]]
-        (one, two), lock = (locks.names[holder] for holder in pair.holder), locks.lock_name(pair.at[0])
+        one, two = (locks.names[holder] for holder in pair.holder)
+        lock = locks.lock_name(pair.at[0])
         skew = holdings.time.excuse((pair.at[0], pair.at[1]))
         return lock_violation(
             locks,
@@ -288,17 +308,22 @@ def timestamp_order(locks: Locks) -> Finding:
 )  # fmt: skip
 def fencing(locks: Locks) -> Finding:
     """Kleppmann 2016: tokens increase with every grant, and a resource rejects writes with older ones."""
-    holdings, accepted = locks.execution.derive(decided), _writes(locks)
+    holdings = locks.execution.derive(decided)
+    accepted = _writes(locks)
     grants, top, larger = _number_grants(holdings, "lock.token")
     writes = accepted[(accepted.number >= 0) & ~locks.unnamed[accepted.at]]
-    newest, without = _largest(writes), accepted[accepted.number < 0]
+    newest = _largest(writes)
+    without = accepted[accepted.number < 0]
     if NO in larger:
         larger[larger == MAYBE] = YES  # The rule is violated whatever the order of the others.
 
     def describe(anomaly: str, summary: str, pair: _Numbered) -> Violation:
-        lock, (one, two) = locks.lock_name(pair.at[1]), (locks.names[holder] for holder in pair.holder)
-        (high, low), skew = pair.number, holdings.time.excuse((pair.at[0], pair.at[1]))
-        who, subject = locks.name(pair.at[1]), locks.lock_name(pair.at[1], unnamed="The lock")
+        lock = locks.lock_name(pair.at[1])
+        one, two = (locks.names[holder] for holder in pair.holder)
+        high, low = pair.number
+        skew = holdings.time.excuse((pair.at[0], pair.at[1]))
+        who = locks.name(pair.at[1])
+        subject = locks.lock_name(pair.at[1], unnamed="The lock")
         text = summary.format(who=who, lock=lock, subject=subject, one=one, two=two, low=low, high=high)
         return lock_violation(
             locks, anomaly, text + skew_note(skew), [(at, locks.text(at)) for at in pair.at],

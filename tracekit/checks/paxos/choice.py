@@ -39,12 +39,14 @@ def judge_proposals(proposals: PaxosSteps, votes: PaxosSteps, group: Acceptors, 
     absent: how many acceptors have no recorded events.
     """
     ballots = votes.per("instance", "ballot")
-    votes, lower = ballots.facts, ballots.facts[ballots.bounds[:-1]]
+    votes = ballots.facts
+    lower = ballots.facts[ballots.bounds[:-1]]
     last = np.full((len(ballots) + 1, len(group.members)), -1)  # Each acceptor's last vote up to each ballot.
     last[ballots.of, np.searchsorted(group.members, votes.process)] = np.arange(len(votes))
     last[:-1] = np.maximum.accumulate(last[:-1], axis=0)
     alike = votes.per("instance", "ballot", "process")
-    first, values = np.append(alike.bounds[alike.of], -1), np.append(votes.value, -1)
+    first = np.append(alike.bounds[alike.of], -1)
+    values = np.append(votes.value, -1)
 
     def last_votes(rows: Int64, cases: PaxosSteps) -> tuple[Int64, Int64, Int64]:
         """Each acceptor's last vote in each case's instance up to the ballot in `rows`, with its ballot and value.

@@ -37,7 +37,8 @@ CASES_PER_BLOCK = 50_000
 )  # fmt: skip
 def validity(paxos: Paxos) -> Finding:
     """Every value that is proposed, accepted or learned was submitted for its instance."""
-    submitted, used = paxos.submitted, paxos.values_used
+    submitted = paxos.submitted
+    used = paxos.values_used
     reasons = paxos.incomplete("paxos.submit", "paxos.accept", "paxos.accepted", "paxos.learn")
     if len(used) and not len(submitted) and not len(paxos.of_run.submitted):
         return Finding(
@@ -50,7 +51,8 @@ def validity(paxos: Paxos) -> Finding:
 
     def describe(case: int) -> Violation:
         value = used[[case]]
-        at, name = value.at[0], paxos.value_name(value.value[0])
+        at = value.at[0]
+        name = paxos.value_name(value.value[0])
         learners = paxos.learned[paxos.learned.among(value, "instance", "value")].by("at").at[:1]
         if at in learners:
             what = f"learned that {abbreviate(name)} is chosen{paxos.where(value)}, a value that nobody had submitted."
@@ -97,12 +99,12 @@ def _proposers(paxos: Paxos) -> Bool:
 @paxos_rule("paxos.agreement", "instance", selects=("paxos.accept", "paxos.accepted", "paxos.learn"))
 def agreement(paxos: Paxos) -> Finding:
     """In one instance, no two different values are chosen or learned."""
-    group, votes, learned = paxos.acceptors, paxos.acceptances, paxos.learned
+    group = paxos.acceptors
+    votes = paxos.acceptances
+    learned = paxos.learned
     instances = (learned + votes if group.declared else learned).first("instance")
-    votes, learned = (
-        votes[paxos.disputed[votes.instance]],
-        paxos.in_file_order(learned[paxos.disputed[learned.instance]]),
-    )
+    votes = votes[paxos.disputed[votes.instance]]
+    learned = paxos.in_file_order(learned[paxos.disputed[learned.instance]])
     votes = votes[(votes.value >= 0) & isin(votes.process, group.members)]
     ballots = votes.first("instance", "ballot", "value", "process").per("instance", "ballot", "value")
     counted = group.declared and not group.reason
@@ -110,7 +112,9 @@ def agreement(paxos: Paxos) -> Finding:
 
     def describe(alike: PaxosSteps) -> Violation:
         _, pair = first_difference(alike, "value")
-        events, how, deciding = [], [], []
+        events = []
+        how = []
+        deciding = []
         names = [paxos.value_name(value) for value in pair.value]
         for at, ballot, value, name in zip(pair.at, pair.ballot, pair.value, names, strict=True):
             if at in learned.at:
@@ -166,7 +170,8 @@ class _Act(PaxosSteps):
 )  # fmt: skip
 def promise_monotonic(paxos: Paxos) -> Finding:
     """An acceptor's promise never decreases, even across a restart, and it accepts nothing below it."""
-    promises, acts = paxos.own(paxos.promises).by("at"), _acts(paxos)
+    promises = paxos.own(paxos.promises).by("at")
+    acts = _acts(paxos)
     reasons = paxos.incomplete("paxos.promise", "paxos.accepted")
     promising = np.flatnonzero(paxos.in_run(lambda run: run.any_of(run.own(run.promises).process)))
     if len(acts) and not len(promising):
@@ -189,11 +194,13 @@ def promise_monotonic(paxos: Paxos) -> Finding:
     vague = vague[vague.ballot < _highest_promise(promises, vague, vague.at - 1)]
 
     def describe(act: _Act) -> Violation:
-        at, ballot = act.at[0], act.ballot[0]
+        at = act.at[0]
+        ballot = act.ballot[0]
         kept = highest[(acts.at == at) & (acts.accepts == act.accepts)].max()
         binding = promises[(promises.process == act.process) & (promises.ballot == kept) & (promises.at <= act.after)]
         binding = binding[(binding.instance == act.instance) | (binding.instance == ALL) | (act.instance == ALL)]
-        source, name = binding.at[0], paxos.name(at)
+        source = binding.at[0]
+        name = paxos.name(at)
         restarts = source + 1 + np.flatnonzero(paxos.kind(Kind.RESTART)[source + 1 : at + 1])[:1]
         forgot = f" It restarted in between ({paxos.event(restarts[0])})." if len(restarts) else ""
         accepts = bool(act.accepts[0])
@@ -219,7 +226,8 @@ def promise_monotonic(paxos: Paxos) -> Finding:
 
 def _acts(paxos: Paxos) -> _Act:
     """The acceptances, then the promises, that the acceptor's own log places in time."""
-    states, announced = paxos.own(paxos.accepted_states), paxos.own(paxos.accepted_messages)
+    states = paxos.own(paxos.accepted_states)
+    announced = paxos.own(paxos.accepted_messages)
     # Some events are acceptances themselves. Otherwise one lies between a state and an earlier, different one.
     late = paxos.kind(Kind.RECEIVE)  # A response, even to oneself, arrives some time after the step.
     accepts = paxos.named("paxos.accepted") & ~late
@@ -231,7 +239,8 @@ def _acts(paxos: Paxos) -> _Act:
     before = np.where(same, np.roll(states.at, 1), NOT_KNOWN)
     changed = (~same | (states.ballot != np.roll(states.ballot, 1))) & ~isin(states.at, accepted.at)
     promises = paxos.own(paxos.promises).by("at")
-    state, first = paxos.promised, promises.first("process", "instance", "ballot")
+    state = paxos.promised
+    first = promises.first("process", "instance", "ballot")
     promises = promises[state[promises.at] == promises.ballot] + first[(state[first.at] < 0) & ~late[first.at]]
     steps = accepted + states[changed] + promises
     after = np.concatenate([accepted.at - 1, before[changed], promises.at - 1])
@@ -245,14 +254,16 @@ def _highest_promise(promises: PaxosSteps, acts: _Act, until: Int64) -> Int64:
 
     def highest(steps: PaxosSteps) -> Int64:
         order = order_by(steps.codes("process", "instance"), when)
-        key, ballot = steps.codes("process", "instance", "ballot")[order], np.empty(len(steps), np.int64)
+        key = steps.codes("process", "instance", "ballot")[order]
+        ballot = np.empty(len(steps), np.int64)
         top = np.maximum.accumulate(np.where(key == np.maximum.accumulate(key), np.arange(len(key)), 0))
         ballot[order] = steps.ballot[order[top]]
         return ballot[len(promises) :]
 
     if (both.instance != ALL).all():
         return highest(both)
-    anywhere, general = replace(both, instance=np.zeros_like(both.at)), both.instance == ALL
+    anywhere = replace(both, instance=np.zeros_like(both.at))
+    general = both.instance == ALL
     for_all = highest(replace(anywhere, ballot=np.where(general, both.ballot, NOT_KNOWN)))
     return np.where(acts.instance == ALL, highest(anywhere), np.maximum(highest(both), for_all))
 
@@ -260,8 +271,10 @@ def _highest_promise(promises: PaxosSteps, acts: _Act, until: Int64) -> Int64:
 @paxos_rule("paxos.value-choice", "proposal", method="each proposal against the values accepted in lower ballots")
 def value_choice(paxos: Paxos) -> Finding:
     """For every proposal there is a majority of acceptors whose highest lower-numbered acceptance has its value."""
-    group, votes = paxos.acceptors, paxos.acceptances
-    proposals, votes = paxos.proposals, votes[isin(votes.process, group.members)]
+    group = paxos.acceptors
+    votes = paxos.acceptances
+    proposals = paxos.proposals
+    votes = votes[isin(votes.process, group.members)]
     reasons = (
         paxos.incomplete("paxos.accept", "paxos.accepted")
         + paxos.missing_values
@@ -281,8 +294,11 @@ def value_choice(paxos: Paxos) -> Finding:
     answers[disputed] = choices.answers if group.declared and not group.reason else np.maximum(choices.answers, MAYBE)
 
     def describe(case: int) -> Violation:
-        proposal, bound = proposals[[case]], choices.binding[np.searchsorted(disputed, case)]
-        at, ballot, name = proposal.at[0], proposal.ballot[0], paxos.value_name(proposal.value[0])
+        proposal = proposals[[case]]
+        bound = choices.binding[np.searchsorted(disputed, case)]
+        at = proposal.at[0]
+        ballot = proposal.ballot[0]
+        name = paxos.value_name(proposal.value[0])
         who = paxos.name(at) if proposal.process[0] < 0 else paxos.names[proposal.process[0]]
         mine = choices.votes[np.sort(bound)[::-1][: group.blocking]].by("process")
         accepted = [
@@ -347,10 +363,12 @@ def _majority_promised(paxos: Paxos, requests: PaxosSteps) -> Answers:
 
 def _majority_accepted(paxos: Paxos, learned: PaxosSteps) -> Answers:
     """Whether a majority had accepted each learned value under one ballot, which may be unrecorded."""
-    votes, on = paxos.acceptances, ("instance", "ballot", "value")
+    votes = paxos.acceptances
+    on = ("instance", "ballot", "value")
     records = partial(paxos.records_requested_steps, votes, "paxos.accept", "paxos.accepted", paxos.requests)
     which, of = learned.join(paxos.proposals, "instance", "value")
-    answers, cases = np.full(len(learned), NO), replace(learned[which], ballot=paxos.proposals.ballot[of])
+    answers = np.full(len(learned), NO)
+    cases = replace(learned[which], ballot=paxos.proposals.ballot[of])
     np.maximum.at(answers, which, _by_quorum(paxos, cases, votes, on, records, np.full(len(cases), False)))
     rest = np.flatnonzero(answers == NO)
     unseen = replace(learned[rest], ballot=np.full(len(rest), NOT_KNOWN))
@@ -371,8 +389,10 @@ def _by_quorum(
     records: returns, with shape (names,), the acceptors that record the steps that others request.
     records_responses: the cases whose process records every response, so that it knew of no other steps.
     """
-    group, answers = paxos.acceptors, np.full(len(cases), YES)
-    heard, own = np.zeros((len(cases), len(paxos.names)), np.bool_), paxos.own(steps).first("process", *on)
+    group = paxos.acceptors
+    answers = np.full(len(cases), YES)
+    heard = np.zeros((len(cases), len(paxos.names)), np.bool_)
+    own = paxos.own(steps).first("process", *on)
     for start in range(0, len(cases), CASES_PER_BLOCK):
         case, step = _pairs(cases[start : start + CASES_PER_BLOCK], own, *on)
         known = paxos.known.precedes(own.at[step], cases.at[start + case])
@@ -388,13 +408,16 @@ def _votes(
     paxos: Paxos, cases: PaxosSteps, steps: PaxosSteps, on: tuple[str, ...], records: Bool, records_responses: Bool
 ) -> Answers:
     """Shape (cases, acceptors + 1): who had taken the step; see `_by_quorum`."""
-    group, number = paxos.acceptors, np.arange(len(cases))
+    group = paxos.acceptors
+    number = np.arange(len(cases))
     case, step = _pairs(cases, steps, *on)
-    who, at = steps.process[step], steps.at[step]
+    who = steps.process[step]
+    at = steps.at[step]
     votes = np.where(paxos.records_until(cases.at, records), NO, MAYBE)
     for value, holds in ((MAYBE, ~paxos.happened(cases.at[case], at)), (YES, paxos.happened(at, cases.at[case]))):
         votes[case[holds], who[holds]] = value
-    heard, known = np.zeros(votes.shape, np.bool_), paxos.known.precedes(at, cases.at[case])
+    heard = np.zeros(votes.shape, np.bool_)
+    known = paxos.known.precedes(at, cases.at[case])
     heard[case[known], who[known]] = True
     votes[records_responses[:, None] & ~heard] = NO
     if paxos.by_column:  # A message about another instance may have followed the step.
@@ -404,7 +427,8 @@ def _votes(
     proposers = paxos.begun + paxos.requests[paxos.requests.process >= 0]
     case, of = _pairs(cases, proposers, "instance", "ballot")
     unheard = ~records_responses[case] | (proposers.process[of] == cases.process[case])  # It would know of another's.
-    case, of = case[unheard], of[unheard]
+    case = case[unheard]
+    of = of[unheard]
     votes[case, proposers.process[of]] = np.maximum(votes[case, proposers.process[of]], MAYBE)
     named = isin(number, case[isin(proposers.process[of], group.members)])
     nameless = (cases.ballot >= 0) & ~named & ((group.unnamed > 0) | ~isin(number, case))
@@ -421,7 +445,9 @@ def _pairs(cases: PaxosSteps, steps: PaxosSteps, *on: str) -> tuple[Int64, Int64
 
 
 def _describe_request(paxos: Paxos, request: PaxosSteps) -> Violation:
-    group, ballot, name = paxos.acceptors, request.ballot[0], paxos.name(request.at[0])
+    group = paxos.acceptors
+    ballot = request.ballot[0]
+    name = paxos.name(request.at[0])
     mine = paxos.promises[(paxos.promises.ballot == ballot) & isin(paxos.promises.instance, [request.instance[0], ALL])]
     mine = mine[isin(mine.process, group.members) & paxos.known.includes(mine.at, request.at[0])].first("process")
     promised = [paxos.names[process] for process in mine.process]
@@ -435,12 +461,15 @@ def _describe_request(paxos: Paxos, request: PaxosSteps) -> Violation:
 
 
 def _describe_learned(paxos: Paxos, learned: PaxosSteps) -> Violation:
-    group, votes, at = paxos.acceptors, paxos.acceptances, learned.at[0]
+    group = paxos.acceptors
+    votes = paxos.acceptances
+    at = learned.at[0]
     votes = votes[votes.among(learned, "instance", "value") & isin(votes.process, group.members)]
     votes = votes[paxos.happened(votes.at, np.full(len(votes), at))].first("ballot", "process")
     ballots = votes.per("ballot")
     best = ballots[int(np.argmax(np.diff(ballots.bounds)))] if len(ballots) else votes
-    name, accepted = paxos.value_name(learned.value[0]), [paxos.names[process] for process in best.process]
+    name = paxos.value_name(learned.value[0])
+    accepted = [paxos.names[process] for process in best.process]
     under = f" under ballot {best.ballot[0]}" if len(best) else ""
     return paxos.violation(
         "learned-without-quorum",
@@ -469,11 +498,13 @@ def unique_ballot(paxos: Paxos) -> Finding:
     steps = paxos.begun + paxos.requests
     proposers = (paxos.own(steps) + steps).first("instance", "ballot", "process")  # Its own event, not a receiver's.
     proposers = proposers[proposers.process >= 0]
-    for_all, for_one = proposers[proposers.instance == ALL], proposers[proposers.instance != ALL]
+    for_all = proposers[proposers.instance == ALL]
+    for_one = proposers[proposers.instance != ALL]
     which, of = for_one.join(for_all, "ballot")  # A proposer in one instance may have started that ballot for all.
     proposers += replace(for_all[of], instance=for_one.instance[which])
     values = paxos.proposals
-    nobody, nothing = np.full(len(values), NOT_KNOWN), np.full(len(proposers), NOT_KNOWN)
+    nobody = np.full(len(values), NOT_KNOWN)
+    nothing = np.full(len(proposers), NOT_KNOWN)
     used = replace(proposers, value=nothing) + replace(values, process=nobody)
     ballots = used.per("instance", "ballot")
     begun = paxos.own(paxos.begun)
@@ -483,23 +514,28 @@ def unique_ballot(paxos: Paxos) -> Finding:
     broken = ballots.where(ballots.differ("value", "process") | again)
 
     def describe(ballot: PaxosSteps) -> Violation:
-        number, where, restarts = ballot.ballot[0], paxos.where(ballot), np.empty(0, np.int64)
+        number = ballot.ballot[0]
+        where = paxos.where(ballot)
+        restarts = np.empty(0, np.int64)
         facts = {**paxos.about(ballot), "ballot": number}
         one_ballot = ballot.per("ballot")
         if one_ballot.differ("value")[0]:
-            anomaly, pair = "ballot-with-two-values", first_difference(ballot, "value")[1]
+            anomaly = "ballot-with-two-values"
+            pair = first_difference(ballot, "value")[1]
             names = [paxos.value_name(value) for value in pair.value]
             summary = f"Ballot {number}{where} carries two values, {abbreviate(names[0])} and {abbreviate(names[1])}."
             facts |= {"values": names}
         elif one_ballot.differ("process")[0]:
-            anomaly, pair = "ballot-of-two-proposers", first_difference(ballot, "process")[1]
+            anomaly = "ballot-of-two-proposers"
+            pair = first_difference(ballot, "process")[1]
             names = [paxos.names[process] for process in pair.process]
             summary = (
                 f"{listed(names)} both use ballot {number}{where}. Proposers must use disjoint sets of ballot numbers."
             )
             facts |= {"proposers": names}
         else:
-            anomaly, pair = "ballot-begun-twice", twice[twice.among(ballot, "instance", "ballot")][:2]
+            anomaly = "ballot-begun-twice"
+            pair = twice[twice.among(ballot, "instance", "ballot")][:2]
             restarts = pair.at[0] + np.flatnonzero(paxos.kind(Kind.RESTART)[pair.at[0] : pair.at[1]])[:1]
             forgot = f" It restarted in between ({paxos.event(restarts[0])})." if len(restarts) else ""
             name = paxos.name(pair.at[0])

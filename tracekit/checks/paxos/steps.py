@@ -127,7 +127,8 @@ class Paxos(Timeline):
 
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """Ballot by ballot, what was proposed, and what each acceptor promised and accepted."""
-        table, instance = Table(self, positions), int(self.instance[positions[-1]])
+        table = Table(self, positions)
+        instance = int(self.instance[positions[-1]])
         sorts = (
             (self.proposals, "proposes", "proposal"),
             (self.promises, "promises", ""),
@@ -364,7 +365,8 @@ class Paxos(Timeline):
             return Acceptors(
                 members, 0, True, None if len(members) else Statement(Why.UNDECLARED, "paxos.acceptors is empty")
             )
-        members, declared = np.flatnonzero(self.in_run(Paxos._acting)), self.trace.run.n
+        members = np.flatnonzero(self.in_run(Paxos._acting))
+        declared = self.trace.run.n
         return Acceptors(members, max((declared or 0) - len(members), 0), declared is not None)
 
     def _acting(self) -> Bool:
@@ -416,7 +418,8 @@ class Paxos(Timeline):
         which, of = steps.join(asked, "instance", "ballot")
         for_others = np.zeros(len(steps), np.bool_)
         for_others[which[steps.process[which] != asked.process[of]]] = True
-        received, sent = self.kind(Kind.RECEIVE)[steps.at], self.kind(Kind.SEND)[steps.at]
+        received = self.kind(Kind.RECEIVE)[steps.at]
+        sent = self.kind(Kind.SEND)[steps.at]
         shown = (self.named(request)[steps.at] & received) | (self.named(answer)[steps.at] & (sent | for_others))
         responded = isin(np.arange(len(self.rows)), steps.at[shown])
         lost = self.named(request, answer) & ((self.instance == MISSING) | (self.ballot < 0))

@@ -166,10 +166,12 @@ class Pbft(Timeline):
     def _contradictions(self, messages: Messages) -> Contradictions:
         groups = messages.per("signer", "view", "sequence")
         groups = self.in_file_order(groups.where(groups.differ("digest")).facts).per("signer", "view", "sequence")
-        signed, first = groups.facts, groups.bounds[:-1][groups.of]
+        signed = groups.facts
+        first = groups.bounds[:-1][groups.of]
         other = np.flatnonzero(signed.digest != signed.digest[first])
         other = other[np.unique(groups.of[other], return_index=True)[1]]
-        pair, before = signed[other], signed[first[other]]
+        pair = signed[other]
+        before = signed[first[other]]
         return Contradictions(
             pair.at, before.at, pair.signer, pair.view, pair.sequence, before.digest, pair.digest
         )  # fmt: skip
@@ -184,7 +186,8 @@ class Pbft(Timeline):
         """The `prepared` or `new` entries of view changes and new views, and which of these events record them."""
         names = [f"pbft.{what}_{name}" for name in LISTS[what]]
         lists = [column for name in names if (column := self.trace.lists(name)) is not None]
-        nothing, rows = np.empty(0, np.int64), self.rows[at]
+        nothing = np.empty(0, np.int64)
+        rows = self.rows[at]
         if len(lists) < len(names) or missing_fields(self.execution, *names):
             return Entries(nothing, nothing, nothing, nothing), np.full(len(at), False)
         lengths = np.stack([column.offsets[rows + 1] - column.offsets[rows] for column in lists])
@@ -278,7 +281,8 @@ class Pbft(Timeline):
 
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What each replica signed and executed for a sequence number, phase by phase."""
-        table, number = Table(self, positions), int(facts.get("sequence", self.sequence[positions[-1]]))
+        table = Table(self, positions)
+        number = int(facts.get("sequence", self.sequence[positions[-1]]))
         about = {
             "pre-prepare": self.proposals, "prepare": self.prepares, "commit": self.commits,
             "executes": self.messages("pbft.execute"), "checkpoint": self.messages("pbft.checkpoint"),

@@ -72,7 +72,8 @@ def agreement(p: Pbft) -> Finding:
 
     def describe(alike: Messages) -> Violation:
         _, pair = first_difference(alike, "digest")
-        names, requests = [p.name(at) for at in pair.at], [p.text_of(digest) for digest in pair.digest]
+        names = [p.name(at) for at in pair.at]
+        requests = [p.text_of(digest) for digest in pair.digest]
         return p.violation(
             "different-requests-executed",
             f"{both(names)} executed different requests at sequence number {pair.sequence[0]}: {requests[0]} and "
@@ -104,17 +105,20 @@ def agreement(p: Pbft) -> Finding:
 def validity(p: Pbft) -> Finding:
     """Honest replicas execute only requests that a client has sent."""
     executed = p.executed.first("process", "sequence", "digest")
-    client, asked = p.client, p.messages("pbft.request")
+    client = p.client
+    asked = p.messages("pbft.request")
     names_clients = p.in_run(lambda run: run.shows(run.named("pbft.execute") & (run.client >= 0)))
     # The null request has no client.
     executed = executed[(client[executed.at] >= 0) | ~names_clients[executed.process]]
-    signed, claimed = np.where(client[asked.at] >= 0, client[asked.at], asked.signer), client[executed.at]
+    signed = np.where(client[asked.at] >= 0, client[asked.at], asked.signer)
+    claimed = client[executed.at]
     known = np.full(len(executed), False)
     which, of = executed.join(asked, "digest")
     known[which[(claimed[which] == signed[of]) | (claimed[which] < 0)]] = True
 
     def describe(i: int) -> Violation:
-        at, request = int(executed.at[i]), p.text_of(executed.digest[i])
+        at = int(executed.at[i])
+        request = p.text_of(executed.digest[i])
         proposed = p.proposals[p.proposals.digest == executed.digest[i]].at[:1]
         name = p.names[claimed[i]]
         return p.violation(
@@ -162,7 +166,8 @@ def equivocation(p: Pbft) -> Finding:
     mine = pairs[honest]
 
     def describe(i: int) -> Violation:
-        pair, name = mine[[i]], p.names[mine.signer[i]]
+        pair = mine[[i]]
+        name = p.names[mine.signer[i]]
         phase = str(p.value("name", pair.at[0])).partition(".")[2].replace("_", "-")
         requests = [p.text_of(digest) for digest in (pair.before[0], pair.digest[0])]
         return p.violation(
@@ -199,7 +204,8 @@ def prepared_certificate(p: Pbft) -> Finding:
 
     def describe(i: int) -> Violation:
         claim = claims[[i]]
-        name, at = p.name(claim.at[0]), claim.at[0]
+        name = p.name(claim.at[0])
+        at = claim.at[0]
         if proposed[i] == NO:
             return p.violation(
                 "commit-without-pre-prepare",
@@ -216,7 +222,8 @@ def prepared_certificate(p: Pbft) -> Finding:
             facts={"replica": name, "prepares": signers, "needed": p.quorum - 1},
         )
 
-    answers, reasons = np.minimum(proposed, prepared), p.incomplete("pbft.commit")
+    answers = np.minimum(proposed, prepared)
+    reasons = p.incomplete("pbft.commit")
     return every(claims, answers, describe, UNRECORDED_RECEIPTS, reasons=reasons, rests_on=p.rests_on)
 
 
@@ -254,7 +261,8 @@ def _quorum_signed(
     votes = votes.first("process", "signer", *MATCH)
     claim, vote = claims.join(votes, "process", *MATCH)
     counted = (votes.at[vote] < claims.at[claim]) & (votes.signer[vote] != excluded[claim])
-    claim, vote = claim[counted], vote[counted]
+    claim = claim[counted]
+    vote = vote[counted]
     signers = np.bincount(claim, minlength=len(claims))
     # Its own message may not be recorded.
     own = isin(np.arange(len(claims)), claim[votes.signer[vote] == claims.process[claim]]) | (
@@ -285,7 +293,8 @@ def committed_certificate(p: Pbft) -> Finding:
 
     def describe(i: int) -> Violation:
         claim = claims[[i]]
-        name, (signers, events) = p.name(claim.at[0]), _witness(p, claim, p.commits)
+        name = p.name(claim.at[0])
+        signers, events = _witness(p, claim, p.commits)
         return p.violation(
             "executed-without-quorum",
             f"{name} executed {p.request(claim)} {_describe_signers(signers, 'commit')}. It must have them "
@@ -313,7 +322,8 @@ def checkpoint(p: Pbft) -> Finding:
 
     def differ(alike: Messages) -> Violation:
         _, pair = first_difference(alike, "digest")
-        names, states = [p.names[code] for code in pair.signer], [p.text_of(digest) for digest in pair.digest]
+        names = [p.names[code] for code in pair.signer]
+        states = [p.text_of(digest) for digest in pair.digest]
         return p.violation(
             "checkpoints-differ",
             f"{both(names)} signed different states for checkpoint {pair.sequence[0]}: {states[0]} and {states[1]}. "
@@ -324,7 +334,8 @@ def checkpoint(p: Pbft) -> Finding:
         )
 
     def early(i: int) -> Violation:
-        at, signers = stable.at[i], p.signers(stable.at[i])
+        at = stable.at[i]
+        signers = p.signers(stable.at[i])
         return p.violation(
             "stable-without-quorum",
             f"{p.name(at)} treated checkpoint {stable.sequence[i]} as stable with checkpoint messages only from "
@@ -333,10 +344,8 @@ def checkpoint(p: Pbft) -> Finding:
             facts={"replica": p.name(at), "signers": signers, "needed": p.quorum},
         )
 
-    answers, counted = (
-        p.quorum_proof(stable.at),
-        _quorum_signed(p, stable, p.messages("pbft.checkpoint"), "pbft.checkpoint"),
-    )
+    answers = p.quorum_proof(stable.at)
+    counted = _quorum_signed(p, stable, p.messages("pbft.checkpoint"), "pbft.checkpoint")
     answers = np.where(answers == MAYBE, np.maximum(counted, MAYBE), answers)
     return together(
         p,

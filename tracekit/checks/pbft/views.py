@@ -61,7 +61,8 @@ def _new_views(p: Pbft) -> Messages:
     One from an honest primary counts once, at its send if that is recorded. One from a Byzantine primary counts at each
     honest replica that enters it.
     """
-    views, entered = p.messages("pbft.new_view"), p.messages("pbft.enter_view")
+    views = p.messages("pbft.new_view")
+    entered = p.messages("pbft.enter_view")
     own = p.honest[views.signer]
     views = replace(views, process=np.where(own, views.signer, views.process))
     views = p.in_file_order(views[own | (p.honest[views.process] & views.among(entered, "process", "view"))])
@@ -71,7 +72,8 @@ def _new_views(p: Pbft) -> Messages:
 def _mistakes(p: Pbft, at: Int64) -> tuple[Entries, Entries, Bool]:
     """The requests that new views drop, those that they invent, and which new views record enough to tell."""
     stable = p.numbers("pbft.stable")
-    (prepared, reported), (new, begun) = p.listed_in(at, "prepared"), p.listed_in(at, "new")
+    prepared, reported = p.listed_in(at, "prepared")
+    new, begun = p.listed_in(at, "new")
     known = reported & begun & (stable[at] >= 0)
     prepared, new = (e[isin(e.at, at[known]) & (e.sequence > stable[e.at])] for e in (prepared, new))
     latest = prepared[order_by(prepared.at, prepared.sequence, -prepared.view)].first("at", "sequence")
@@ -89,7 +91,9 @@ def _who_began(p: Pbft, at: int) -> str:
 
 
 def _describe_dropped(p: Pbft, entry: Entries) -> Violation:
-    at, request, number = int(entry.at[0]), p.text_of(entry.digest[0]), entry.sequence[0]
+    at = int(entry.at[0])
+    request = p.text_of(entry.digest[0])
+    number = entry.sequence[0]
     new, _ = p.listed_in(entry.at, "new")
     given = new.digest[new.sequence == number]
     instead = f"assigns that number to {p.text_of(given[0])}" if len(given) else "leaves it out"
@@ -110,7 +114,9 @@ def _describe_dropped(p: Pbft, entry: Entries) -> Violation:
 
 
 def _describe_filled(p: Pbft, entry: Entries) -> Violation:
-    at, request, number = int(entry.at[0]), p.text_of(entry.digest[0]), entry.sequence[0]
+    at = int(entry.at[0])
+    request = p.text_of(entry.digest[0])
+    number = entry.sequence[0]
     return p.violation(
         "gap-filled-with-request",
         f"{_who_began(p, at)} view {p.view[at]} with {request} at sequence number {number}, for which nothing was "

@@ -55,7 +55,10 @@ class Batch:
     """
 
     def __init__(self, numbers: Int64, trace: Trace, sections: Sections, options: Options) -> None:
-        self.numbers, self.trace, self.sections, self._options = numbers, trace, sections, options
+        self.numbers = numbers
+        self.trace = trace
+        self.sections = sections
+        self._options = options
 
     def __len__(self) -> int:
         return len(self.numbers)
@@ -80,7 +83,8 @@ class Batch:
         return [self._select(chosen) for chosen in _positions_by_label(labels)]
 
     def _select(self, chosen: Int64) -> Batch:
-        begins, ends = self.sections.bounds[chosen], self.sections.bounds[chosen + 1]
+        begins = self.sections.bounds[chosen]
+        ends = self.sections.bounds[chosen + 1]
         sections = Sections(np.append(0, np.cumsum(ends - begins)), self.sections.work)
         return Batch(self.numbers[chosen], self.trace.select(expand_ranges(begins, ends)[1]), sections, self._options)
 
@@ -102,7 +106,8 @@ class Batches:
 
         Where it raises `SectionsDiffer`, the batch is split for good, and the function is called on the pieces.
         """
-        waiting, results = list(self._batches), []
+        waiting = list(self._batches)
+        results = []
         while waiting:
             batch = heapq.heappop(waiting)
             try:
@@ -180,7 +185,8 @@ def _fields_of_rules(trace: Trace) -> dict[str, AnyColumn]:
 
 def _has_text(trace: Trace, field: str, is_wanted: Callable[[str], bool]) -> Bool:
     """Which events have such a string in a field, or in its list."""
-    column, has_text = trace.columns.get(field), np.zeros(len(trace), np.bool_)
+    column = trace.columns.get(field)
+    has_text = np.zeros(len(trace), np.bool_)
     cells = column.items if isinstance(column, ListColumn) else column
     if column is None or not isinstance(cells, Column) or cells.texts is None:
         return has_text
@@ -216,7 +222,9 @@ def _positions_by_label(labels: Int64) -> list[Int64]:
 
 def _cut_to_size(numbers: Int64, sizes: Int64, widths: Int64) -> list[Int64]:
     """Cuts a list of groups into batches of at most `MAX_CELLS`, or else of one group."""
-    cuts, rows, processes = [0], 0, 0
+    cuts = [0]
+    rows = 0
+    processes = 0
     for at, (size, width) in enumerate(zip(sizes[numbers].tolist(), widths[numbers].tolist(), strict=True)):
         if rows and (rows + size) * (processes + width) > MAX_CELLS:
             cuts.append(at)
@@ -266,7 +274,8 @@ def _compact_texts(column: Column) -> Column:
 
 def _side_by_side(trace: Trace, sections: Sections) -> Trace:
     """The trace of several groups, in which each has processes and message ids of its own."""
-    section, width = sections.of(np.arange(len(trace))), len(trace.processes)
+    section = sections.of(np.arange(len(trace)))
+    width = len(trace.processes)
     process = section * width + trace.process
     members = np.arange(len(sections) * width)
     if "vclock" not in trace:
@@ -308,7 +317,8 @@ def _rename(column: Column, section: Int64, rename: Callable[[int, str], str]) -
     column = _compact_texts(column)
     if column.texts is None:
         return column
-    texts, at = column.texts.to_pylist(), np.flatnonzero(column.values >= 0)
+    texts = column.texts.to_pylist()
+    at = np.flatnonzero(column.values >= 0)
     old = column.values[at]
     owner = np.where(old == column.code(""), 0, section[at])
     codes = np.full(len(column), -1, np.int32)

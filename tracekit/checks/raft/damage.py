@@ -22,7 +22,8 @@ def damage_of(raft: Raft, at: int, entry: int) -> str:
 
 
 def _actual_damage(raft: Raft, at: int, entry: int) -> str:
-    logs, index = raft.logs, int(raft.logs.nodes[entry, DEPTH])
+    logs = raft.logs
+    index = int(raft.logs.nodes[entry, DEPTH])
     later = raft.leaders[raft.leaders.term > raft.term[at]].by("term")
     held = logs.entries(later.at, index)
     other = logs.term_of(held)
@@ -41,8 +42,11 @@ def _actual_damage(raft: Raft, at: int, entry: int) -> str:
 
 
 def _possible_damage(raft: Raft, at: int, entry: int) -> str:
-    logs, index, group = raft.logs, int(raft.logs.nodes[entry, DEPTH]), raft.voters.at(at)
-    until, starts = raft.logs.past.until(np.array([at]))[0], raft.execution.program_order.starts
+    logs = raft.logs
+    index = int(raft.logs.nodes[entry, DEPTH])
+    group = raft.voters.at(at)
+    until = raft.logs.past.until(np.array([at]))[0]
+    starts = raft.execution.program_order.starts
     seen = {v: int(until[v] - 1) for v in group.members if v < len(until) and until[v] > starts[v]}
     last = {v: (int(logs.last_term[p]), int(logs.last_index[p])) for v, p in seen.items()}
     last = {v: end for v, end in last.items() if min(end) >= 0}
@@ -52,7 +56,8 @@ def _possible_damage(raft: Raft, at: int, entry: int) -> str:
         electors = [v for v in sorted(last) if v != rival and last[v] <= last[rival]]
         votes = np.where(isin(np.arange(len(raft.names)), [rival, *electors]), YES, NO)
         if raft.voters.quorum(np.array([at]), votes[None, :])[0] == YES:
-            name, others = raft.names[rival], listed([raft.names[v] for v in electors])
+            name = raft.names[rival]
+            others = listed([raft.names[v] for v in electors])
             return (
                 f"Nothing was lost in this run. But {name}'s log ended in term {last[rival][0]}, so {others} could "
                 f"still elect {name}, and it would overwrite this committed entry."

@@ -143,7 +143,8 @@ def _rows_by_group(trace: Trace) -> Iterator[tuple[str, Int64]]:
     bounds = [0, *(1 + np.flatnonzero(np.diff(column.values[rows]))).tolist(), len(rows)]
     names = column.take(rows[bounds[:-1]])
     for number in order_by(rows[bounds[:-1]]).tolist():
-        name, own = str(names.at(number)), rows[bounds[number] : bounds[number + 1]]
+        name = str(names.at(number))
+        own = rows[bounds[number] : bounds[number + 1]]
         if len(shared):
             concerned = isin(trace.process[shared], trace.process[own]) | (trace.kind[shared] == Kind.FAULT)
             yield name, np.sort(np.append(own, shared[concerned]))

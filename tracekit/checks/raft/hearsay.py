@@ -35,7 +35,8 @@ def _named_leaders(raft: ServerStates) -> Leaders:
             else raft.codes[name]
         )
 
-    leader, term = raft.texts("raft.leader", code), raft.numbers("raft.term")
+    leader = raft.texts("raft.leader", code)
+    term = raft.numbers("raft.term")
     learns = raft.named("raft.learn_leader")
     term = np.where(learns & (term < 0), raft.numbers("raft.message_term"), term)
     stated = raft.present("raft.leader")
@@ -59,7 +60,8 @@ def _resolve_aliases(raft: ServerStates, named: Leaders) -> Leaders:
     names = map(raft.sections.own_name, raft.names)
     shapes = np.array([re.sub(r"[0-9a-f]*\d[0-9a-f]*|(?<=[-_])[a-z]$|[A-Z]$", "#", name) for name in names])
     may_be_alias = ~follows & (shapes[foreign.process[alias]] != shapes[unspoken.process[own]])
-    alias, own = alias[may_be_alias], own[may_be_alias]
+    alias = alias[may_be_alias]
+    own = own[may_be_alias]
     row, pair = named.join(foreign[alias], "process", "term")
     process = named.process.copy()
     process[row] = unspoken.process[own[pair]]

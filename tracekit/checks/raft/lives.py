@@ -21,7 +21,9 @@ from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, having
 
-CLUSTER, MEMBERS, BOOTSTRAP = "raft.cluster", "raft.members", "raft.bootstrap"
+CLUSTER = "raft.cluster"
+MEMBERS = "raft.members"
+BOOTSTRAP = "raft.bootstrap"
 CONFIGURATIONS = (MEMBERS, "raft.voters", "raft.voters_outgoing", "raft.entry_configurations")
 LISTS_IN_STRINGS = (MEMBERS, "raft.entry_configurations")
 OF_SERVERS = ("raft.voters", "raft.role", "raft.vote", "raft.commit", "raft.log_from", "raft.apply_index")

@@ -145,9 +145,12 @@ class Logs:
         self._indexes = np.append(self.nodes[:, DEPTH], -1).astype(raft.narrow)
         self._terms = np.append(np.maximum(self.nodes[:, TERM], -1), -1).astype(raft.narrow)
         self.changes = Changes(at, self.spans[:, ENTRIES], *(states[:, part].copy() for part in (REPLACED, AGREES)))
-        log, floor = np.full(len(raft.rows), -1, raft.narrow), np.ones(len(raft.rows), raft.narrow)
+        log = np.full(len(raft.rows), -1, raft.narrow)
+        floor = np.ones(len(raft.rows), raft.narrow)
         self.changed = np.zeros(len(raft.rows), np.bool_)
-        self.changed[at], log[at], floor[at] = True, states[:, LOG], states[:, FLOOR]
+        self.changed[at] = True
+        log[at] = states[:, LOG]
+        floor[at] = states[:, FLOOR]
         self.log, self.floor = (in_runs(raft.carry_forward(part, self.changed)) for part in (log, floor))
 
     # Entries
@@ -175,7 +178,8 @@ class Logs:
         """Where each process, or just one, first stored the entry. O(changes), so use it only for witnesses."""
         if entry < 0:
             return []
-        index, term = self.nodes[entry, DEPTH], self.nodes[entry, TERM]
+        index = self.nodes[entry, DEPTH]
+        term = self.nodes[entry, TERM]
         at = self.changes.at[self.term_of(self.entries(self.changes.at, index)) == term]
         holders, first = np.unique(self.raft.process[at], return_index=True)
         return [int(p) for p in at[first if process is None else first[holders == process]]]
@@ -199,7 +203,8 @@ class Logs:
 
     def digest(self, entry: int | np.integer[Any]) -> str | None:
         """The digest of an entry's command, or None if it is not recorded."""
-        column, code = self.raft.trace.lists("raft.entry_digests"), int(self.nodes[entry, DIGEST])
+        column = self.raft.trace.lists("raft.entry_digests")
+        code = int(self.nodes[entry, DIGEST])
         return column.items.text(code) if code >= 0 and column and isinstance(column.items, Column) else None
 
     @cached_property
@@ -208,7 +213,8 @@ class Logs:
         parent, index, term = (self.nodes[:, part] for part in (PARENT, DEPTH, TERM))
         previous_term = np.where(parent == ROOT, np.where(index == 1, 0, -1), self.term_of(parent))
         entry = np.flatnonzero((term >= 0) & (index > 0))
-        command, inner = self.nodes[:, DIGEST], self.spans[self.nodes[entry, CHANGE], LOG_FROM] < index[entry]
+        command = self.nodes[:, DIGEST]
+        inner = self.spans[self.nodes[entry, CHANGE], LOG_FROM] < index[entry]
         at = self.writer(entry)
         return Entries(
             at, self.raft.sections.of(at), entry, index[entry], term[entry], command[entry], previous_term[entry], inner
@@ -252,7 +258,8 @@ class Logs:
 
         A process receives no entries while it campaigns within one term.
         """
-        raft, position = self.raft, np.arange(len(self.raft.rows), dtype=self.raft.narrow)
+        raft = self.raft
+        position = np.arange(len(self.raft.rows), dtype=self.raft.narrow)
         campaigns = raft.campaigns & (raft.before(raft.campaigns) == 1) & (raft.term == raft.before(raft.term))
         exposed = (position >= self._receipts_unrecorded_from[raft.process]) & ~campaigns
         exposed |= self._unrecorded_installs
@@ -272,7 +279,9 @@ class Logs:
 
         An event refutes the log itself if it commits or applies entries that the rebuilt log lacks.
         """
-        raft, count, confirms = self.raft, len(self.log), np.full(len(self.log), -2, np.int8)
+        raft = self.raft
+        count = len(self.log)
+        confirms = np.full(len(self.log), -2, np.int8)
         confirms[self.ends[0] >= 0] = 1
         confirms[self.changes.at] = self.changes.agrees
         lacking = self.ahead | ((self.log >= 0) & (raft.numbers("raft.apply_index") > self.index_of(self.log)))
@@ -328,7 +337,8 @@ class Logs:
     @packed_property
     def last_term(self) -> Int64:
         """The term of the last entry; 0 for an empty log, -1 if unknown."""
-        recorded, index = self.ends[1], self.last_index
+        recorded = self.ends[1]
+        index = self.last_index
         rebuilt = np.where(self.index_of(self.log) == index, self.term_of(self.log), -1)
         known = (recorded >= 0) | self.changed | (index != self.raft.before(index))
         return self.raft.carry_forward(np.where(recorded >= 0, recorded, np.where(index == 0, 0, rebuilt)), known)
@@ -370,7 +380,8 @@ class Logs:
     @cached_property
     def commits(self) -> Commits:
         """See `Commits`."""
-        raft, before = self.raft, self.raft.before(self.raft.commit)
+        raft = self.raft
+        before = self.raft.before(self.raft.commit)
         at = np.flatnonzero(raft.leads & (self.last_term <= raft.term) & (before >= 0) & (raft.commit > before))
         rises = Commits(at, raft.commit[at], raft.term[at], self.entries(at, raft.commit[at]))
         return rises[self.still_leads[at] | ((rises.entry > 0) & (self.term_of(rises.entry) == rises.term))]
@@ -378,7 +389,10 @@ class Logs:
     @cached_property
     def committed(self) -> Committed:
         """See `Committed`."""
-        raft, log, floor, replaced = self.raft, self.log, self.floor, np.zeros(len(self.log), self.raft.narrow)
+        raft = self.raft
+        log = self.log
+        floor = self.floor
+        replaced = np.zeros(len(self.log), self.raft.narrow)
         replaced[self.changes.at] = self.changes.replaced
         if self._unrecorded_installs.any():  # What is committed may be the snapshot, not the entries that it replaced.
             restated = ~self.stale | (raft.numbers("raft.log_from") >= 1)
@@ -388,9 +402,11 @@ class Logs:
         if self.lag:
             following = np.append(self.changes.at, -1)[np.cumsum(self.changed)]
             log = np.where((following >= 0) & (raft.process[following] == raft.process), log[following], -1)
-            floor, replaced = floor[following], replaced[following]
+            floor = floor[following]
+            replaced = replaced[following]
         reach = np.minimum(raft.commit, self.index_of(log))
-        before, other_log = raft.before(reach), log != raft.before(log)
+        before = raft.before(reach)
+        other_log = log != raft.before(log)
         at = np.flatnonzero((reach >= floor) & (reach > 0) & ((reach != before) | other_log))
         entry = np.empty(len(at), np.int64)
         self.loops.entries_at(self.nodes, log[at], floor[at], reach[at], entry)
@@ -405,7 +421,8 @@ class Logs:
         room = np.maximum(self.nodes[known.entry, DEPTH] - known.since + 1, 0)
         pairs = np.empty((int(room.sum()), 2), np.int64)
         which, entry = pairs[: self.loops.newest_entries(self.nodes, known.entry, known.since, pairs)].T
-        index, command = self.nodes[entry, DEPTH], self.nodes[entry, DIGEST]
+        index = self.nodes[entry, DEPTH]
+        command = self.nodes[entry, DIGEST]
         facts = Applied(known.at[which], known.group[which], index, self.term_of(entry), command, entry)
         return self.raft.in_file_order(facts)
 
@@ -438,7 +455,8 @@ class Logs:
     @cached_property
     def past(self) -> Past:
         """The order of events, for rules about replicated entries."""
-        messages, length = self.raft.kind(Kind.SEND, Kind.RECEIVE), self.last_index
+        messages = self.raft.kind(Kind.SEND, Kind.RECEIVE)
+        length = self.last_index
         elections = self.raft.named(*(name for name in MESSAGES if not name.startswith(CARRY_ENTRIES)))
         copied = (length > np.maximum(self.raft.before(length), 0)) & ~self.raft.leads & ~self.raft.named("raft.init")
         having = self.raft.sections.having
@@ -452,14 +470,18 @@ class Logs:
 
     def stored_before(self, commits: Commits, past: Past) -> Answers:
         """Shape (commits, names): whether each process held the entry in its last state before the commit."""
-        raft, bounds = self.raft, self.raft.execution.program_order.starts
-        starts, recorded = bounds[:-1], np.diff(bounds) > 0
+        raft = self.raft
+        bounds = self.raft.execution.program_order.starts
+        starts = bounds[:-1]
+        recorded = np.diff(bounds) > 0
         held = np.full((len(commits), len(raft.names)), MAYBE)
         for part in np.array_split(np.arange(len(commits)), 1 + held.size // CELLS_PER_BLOCK):
             until = past.until(commits.at[part])
             # Before its first event, a process had the state that this event shows.
             seen = np.maximum(until - starts, recorded)
-            out, entry, index = np.empty_like(seen), commits.entry[part], commits.index[part]
+            out = np.empty_like(seen)
+            entry = commits.entry[part]
+            index = commits.index[part]
             self.loops.stored_by(self.nodes, entry, index, self.log, self.floor, starts, seen, out)
             out[(out == YES) & (until == starts)] = MAYBE
             held[part, : len(starts)] = unless(~recorded | ~self.settled[starts + seen - 1], out)
@@ -478,7 +500,8 @@ class Logs:
 
     def add_acknowledgements(self, held: Answers, commits: Commits, doubtful: Bool) -> Answers:
         """Raises `held` by one step, NO to MAYBE or MAYBE to YES, for voters that acknowledged the entry."""
-        raft, cases = self.raft, np.flatnonzero(doubtful)
+        raft = self.raft
+        cases = np.flatnonzero(doubtful)
         responses = raft.named(*(f"{name}_response" for name in CARRY_ENTRIES)) & raft.kind(Kind.RECEIVE)
         responses &= (raft.numbers("raft.message_reject") == 0) & (raft.peer >= 0)
         term_run = np.cumsum(raft.first | (raft.term != raft.before(raft.term)))  # Responses count within one term.
@@ -494,7 +517,8 @@ class Logs:
 
     def _new_ends(self, changed: Bool) -> tuple[Int64, Int64]:
         """`ends`, without the events that only repeat the process's previous statement."""
-        raft, (index, term) = self.raft, self.ends
+        raft = self.raft
+        index, term = self.ends
         known = changed | (index >= 0)
         before = [raft.before(raft.carry_forward(np.where(changed, -2, end), known)) for end in (index, term)]
         again = (index == before[0]) & ((term == before[1]) | (term < 0)) & ~changed & ~raft.restart
@@ -512,7 +536,9 @@ class Logs:
         lists = [raft.trace.lists(f"raft.entry_{what}") for what in ("terms", "digests", "configurations")]
         if lists[0] is None and lists[1] is None:
             start[:] = -1
-        start[start < 1], known[known < 2], snapshot[snapshot < 1] = -1, -1, -1
+        start[start < 1] = -1
+        known[known < 2] = -1
+        snapshot[snapshot < 1] = -1
         last, last_term = self._new_ends((start >= 0) | (known >= 0) | (snapshot >= 0))
         empty = raft.named("raft.init") & ~raft.restart & (np.maximum.reduce([start, known, last]) < 0)
         start[empty & self._records] = 1
@@ -537,7 +563,8 @@ class Logs:
         matched with neither, and the tree is built again.
         """
         capacity = 1 + len(entries) + 3 * len(changes)
-        nodes, states = np.empty((capacity, 7), np.int64), np.empty((len(changes), 5), np.int64)
+        nodes = np.empty((capacity, 7), np.int64)
+        states = np.empty((len(changes), 5), np.int64)
         starts = np.append(np.flatnonzero(np.diff(self.raft.process[at], prepend=-1)), len(at))
         groups = _divide_by_group(np.searchsorted(at, self.raft.sections.bounds), starts, changes)
         while True:
@@ -551,7 +578,8 @@ class Logs:
             several = taken[np.bincount(alike)[alike[states[taken, TAKEN_FOR]]] > 1]
             if not len(several):
                 return nodes[:count].copy(), states
-            changes[several, SNAPSHOT_TERM], changes[several, LAST_TERM] = ANY, ANY
+            changes[several, SNAPSHOT_TERM] = ANY
+            changes[several, LAST_TERM] = ANY
 
 
 def _divide_by_group(bounds: Int64, starts: Int64, changes: Int64) -> Int64:

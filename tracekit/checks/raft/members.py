@@ -103,8 +103,10 @@ class Members:
 
     def __init__(self, logs: Logs) -> None:
         raft = logs.raft
-        self.raft, self.logs = raft, logs
-        self.reason, self.assumed = self._why_unknown(), not is_recorded(raft.execution, "raft.voters")
+        self.raft = raft
+        self.logs = logs
+        self.reason = self._why_unknown()
+        self.assumed = not is_recorded(raft.execution, "raft.voters")
         self.known = [Configuration(())]
         self._codes: dict[Configuration, int] = {}
         if self.reason:
@@ -139,7 +141,8 @@ class Members:
         return [self._code(Configuration(tuple(own), (), max(declared - len(own), 0))) for own in servers]
 
     def _why_unknown(self) -> Statement | None:
-        raft, logged = self.raft, self.raft.distinct("raft.entry_configurations")
+        raft = self.raft
+        logged = self.raft.distinct("raft.entry_configurations")
         if not is_recorded(raft.execution, "raft.voters"):
             if logged:
                 return Statement(
@@ -178,7 +181,8 @@ class Members:
 
     def quorum(self, at: Int64, did: Answers) -> Answers:
         """Whether a quorum answers YES at each event. An event that changes the configuration may use either."""
-        after, before = self.used[at], self.raft.before(self.used)[at]
+        after = self.used[at]
+        before = self.raft.before(self.used)[at]
         # The first configuration has no voters, and stands for an unknown one.
         by_after, by_before = (_quorums(self.known, np.maximum(used, 0), did) for used in (after, before))
         return np.maximum(by_after, by_before)
@@ -188,13 +192,15 @@ class Members:
     @cached_property
     def listed(self) -> ConfigurationEntries:
         """Every configuration that an event lists among the entries that it writes."""
-        logs, column = self.logs, self.raft.trace.lists("raft.entry_configurations")
+        logs = self.logs
+        column = self.raft.trace.lists("raft.entry_configurations")
         texts = column.items.texts if column is not None and isinstance(column.items, Column) else None
         codes = [self._code(self._parse(text or "")) or -1 for text in (texts.to_pylist() if texts is not None else ())]
         code = np.array([*codes, -1])[logs.configurations]
         entry = np.flatnonzero(code >= 0)
         change = np.searchsorted(logs.spans[:, FIRST_ENTRY], entry, side="right") - 1
-        at, index = logs.changes.at[change], logs.spans[change, LOG_FROM] + entry - logs.spans[change, FIRST_ENTRY]
+        at = logs.changes.at[change]
+        index = logs.spans[change, LOG_FROM] + entry - logs.spans[change, FIRST_ENTRY]
         return ConfigurationEntries(at, index, logs.entries(at, index), code[entry])
 
     def _parse(self, text: str) -> Configuration:
@@ -205,14 +211,16 @@ class Members:
     @cached_property
     def of_entry(self) -> Int64:
         """For each node of the logs, the configuration that it holds; -1 if none."""
-        codes, listed = np.full(len(self.logs.nodes), -1), self.listed[self.listed.entry >= 0]
+        codes = np.full(len(self.logs.nodes), -1)
+        listed = self.listed[self.listed.entry >= 0]
         codes[listed.entry] = listed.new
         return codes
 
     @property
     def are_logged(self) -> bool:
         """Whether any log of the run has a configuration entry."""
-        sample, name = self.raft.sample, "raft.entry_configurations"
+        sample = self.raft.sample
+        name = "raft.entry_configurations"
         is_here = self.raft.sections.any(self.listed.at[self.listed.entry >= 0])
         return is_here or bool(sample and sample.present(name).any() and sample.distinct(name))
 
@@ -240,7 +248,8 @@ class Members:
     @cached_property
     def _first(self) -> Int64:
         """The configuration that each process used while its log had none; -1 if not recorded."""
-        raft, first = self.raft, np.full(len(self.raft.names), -1)
+        raft = self.raft
+        first = np.full(len(self.raft.names), -1)
         if not self.assumed:
             none = self.in_log(np.arange(len(raft.rows))) == ROOT
             bare = np.flatnonzero((self.logs.log >= 0) & (self.used >= 0) & none)
@@ -251,7 +260,8 @@ class Members:
     @cached_property
     def appended(self) -> ConfigurationEntries:
         """The configurations that leaders append in their own terms."""
-        raft, listed = self.raft, self.listed[self.listed.entry >= 0]
+        raft = self.raft
+        listed = self.listed[self.listed.entry >= 0]
         own = raft.leads[listed.at] & (self.logs.term_of(listed.entry) == raft.term[listed.at]) & ~raft.first[listed.at]
         return listed[own & (self.logs.entries(listed.at - 1, listed.index) != listed.entry)]
 
@@ -268,7 +278,8 @@ class Members:
 
         A decision is made in the state before its event. If the event changes the log, it may also be made after that.
         """
-        process, before = self.raft.process[at], np.maximum(at - 1, 0)
+        process = self.raft.process[at]
+        before = np.maximum(at - 1, 0)
         latest = [self.of(self.in_log(positions), process) for positions in (before, at)]
         changed = self.in_log(before) != self.in_log(at)
         fits = self.used[before] == latest[0]
@@ -281,12 +292,15 @@ class Members:
 
         Any configuration from the latest applied one to the latest committed one is allowed.
         """
-        raft, before = self.raft, np.maximum(at - 1, 0)
-        commit, last = raft.running_max(raft.commit)[before], self.logs.index_of(self.logs.log[before])
+        raft = self.raft
+        before = np.maximum(at - 1, 0)
+        commit = raft.running_max(raft.commit)[before]
+        last = self.logs.index_of(self.logs.log[before])
         entry = self.logs.entries(before, np.minimum(commit, np.maximum(last, 0)))
         node = np.where(entry >= 0, self.latest[np.maximum(entry, 0)], -1)
         node = np.where((commit <= 0) | (last == 0), ROOT, node)
-        newest, used = self.of(node, raft.process[before]), self.used[before]
+        newest = self.of(node, raft.process[before])
+        used = self.used[before]
         answers = answer(used == newest, (np.minimum(used, newest) >= 0) & ~raft.first[at] & self.logs.sure[before])
         applied = raft.running_max(raft.numbers("raft.apply_index"))[before]
         for i in np.flatnonzero(answers == NO).tolist():

@@ -12,8 +12,9 @@ from tracekit.checks.raft.state import ServerStates
 from tracekit.checks.raft.votes import Votes
 from tracekit.checks.rules.table import Table
 
-BEFORE, AFTER = 4, 3
-"""How many entries are shown before and after the one in question."""
+# How many entries are shown before and after the one in question.
+BEFORE = 4
+AFTER = 3
 MAX_SERVERS = 9
 """The most servers that are shown."""
 ELECTION_FACTS = {"leaders", "candidates", "votes"}
@@ -26,8 +27,10 @@ def votes_in(
     """Who voted for whom in the term, and who led it; None if the violation is not about an election."""
     if not facts.keys() & ELECTION_FACTS:
         return None
-    table, term = Table(raft, positions), facts["term"]
-    votes, leaders = votes[votes.term == term].by("voter"), raft.leaders[raft.leaders.term == term]
+    table = Table(raft, positions)
+    term = facts["term"]
+    votes = votes[votes.term == term].by("voter")
+    leaders = raft.leaders[raft.leaders.term == term]
     for at, voter, candidate in zip(votes.at, votes.voter, votes.candidate, strict=True):
         table.add(at, raft.names[voter], "votes for", raft.names[candidate], value=candidate)
     for at in leaders.at:

@@ -45,21 +45,25 @@ class Progress(Facts):
 
 def recorded_snapshots(raft: ServerStates) -> Snapshots:
     """All snapshots that are taken or installed."""
-    index, term = raft.numbers("raft.snapshot_index"), np.maximum(raft.numbers("raft.snapshot_term"), -1)
+    index = raft.numbers("raft.snapshot_index")
+    term = np.maximum(raft.numbers("raft.snapshot_term"), -1)
     at = np.flatnonzero(index >= 1)
-    state, taken = raft.texts("raft.snapshot_digest"), raft.named("raft.take_snapshot")
+    state = raft.texts("raft.snapshot_digest")
+    taken = raft.named("raft.take_snapshot")
     return Snapshots(at, raft.sections.of(at), index[at], term[at], state[at], taken[at])
 
 
 def last_entries(logs: Logs, snapshots: Snapshots) -> LastEntry:
     """What snapshots, applied entries and committed logs say about the entries at which snapshots end."""
-    raft, wanted = logs.raft, snapshots.first("group", "index")
+    raft = logs.raft
+    wanted = snapshots.first("group", "index")
     applied = raft.applied[raft.applied.among(wanted, "group", "index") & (raft.applied.term >= 0)]
     claims = LastEntry(snapshots.at, snapshots.group, snapshots.index, snapshots.term, snapshots.at >= 0)
     claims += LastEntry(applied.at, applied.group, applied.index, applied.term, applied.at >= 0)
     heads = logs.heads()
     head, snapshot = heads.join(wanted, "group")
-    heads, index = heads[head], wanted.index[snapshot].astype(np.int64)
+    heads = heads[head]
+    index = wanted.index[snapshot].astype(np.int64)
     entries = np.empty(len(index), np.int64)
     logs.loops.entries_at(logs.nodes, heads.entry, heads.floor, index, entries)
     in_logs = LastEntry(heads.at, heads.group, index, logs.term_of(entries), index < 0)
@@ -77,7 +81,8 @@ def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
     own = np.where(snapshots.taken, known[snapshots.at], raft.before(known)[snapshots.at])
     answers = unless(~raft.records_commits[snapshots.at], answer(own >= snapshots.index, own >= 0))
     installed = ~snapshots.taken & (answers != YES)
-    until, starts = logs.past.until(snapshots.at[installed]), raft.execution.program_order.starts[:-1]
+    until = logs.past.until(snapshots.at[installed])
+    starts = raft.execution.program_order.starts[:-1]
     last = until - 1 - (np.arange(len(starts)) == raft.process[snapshots.at[installed]][:, None])
     same_group = raft.section_of_name[: len(starts)] == snapshots.group[installed][:, None]
     highest_seen = np.where(same_group & (last >= starts), known[np.maximum(last, 0)], -1)
@@ -101,16 +106,19 @@ def progress_beyond(raft: ServerStates, snapshots: Snapshots) -> Progress:
 
     Progress is what it had applied since it started, or its commit index if applied entries are never recorded.
     """
-    applied, commit = raft.numbers("raft.apply_index"), raft.before(raft.commit)[snapshots.at]
+    applied = raft.numbers("raft.apply_index")
+    commit = raft.before(raft.commit)[snapshots.at]
     applies = raft.sections.any(applied >= 0) or bool(raft.appliers)
     progress = Progress(
         np.full(len(snapshots), -1), np.zeros(len(snapshots), np.int64), np.full(len(snapshots), applies)
     )
     for i in np.flatnonzero(~snapshots.taken & ~raft.restart[snapshots.at] & (commit > snapshots.index)).tolist():
-        at, begin = snapshots.at[i], raft.begin[snapshots.at[i]]
+        at = snapshots.at[i]
+        begin = raft.begin[snapshots.at[i]]
         since = max([begin, *(begin + np.flatnonzero(raft.restart[begin:at]))[-1:]])
         reached = (applied if applies else raft.commit)[since:at]
         beyond = np.flatnonzero(reached > snapshots.index[i])
         if len(beyond):
-            progress.at[i], progress.reached[i] = since + beyond[-1 if applies else 0], reached.max()
+            progress.at[i] = since + beyond[-1 if applies else 0]
+            progress.reached[i] = reached.max()
     return progress

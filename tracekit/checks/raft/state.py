@@ -106,7 +106,8 @@ class ServerStates(Timeline):
 
     def shows_in_run(self, events: Callable[[ServerStates], Bool]) -> Bool:
         """Shape (names,): which processes have one of these events, here or in another part of the run."""
-        shows, sample = self.shows(events(self)), self.sample
+        shows = self.shows(events(self))
+        sample = self.sample
         return (
             shows | self.among({sample.names[p] for p in unique(sample.process[events(sample)])}) if sample else shows
         )
@@ -158,7 +159,8 @@ class ServerStates(Timeline):
         It becomes unknown when a process campaigns or leads without saying in which term, unless it was already a
         candidate in the known one. A follower of a term never leads it.
         """
-        recorded, role = self.numbers("raft.term"), self._recorded_role
+        recorded = self.numbers("raft.term")
+        role = self._recorded_role
         term = self.carry_forward(recorded, recorded >= 0)
         before = self.before(self.carry_forward(role, role >= 0))
         goes_on = (before == LEADER) | ((before == CANDIDATE) & (self._received_terms <= term))
@@ -222,7 +224,8 @@ class ServerStates(Timeline):
         """The last recorded role. A leader that enters another term has stepped down, even without a record of it."""
         recorded = np.where(self.crash, NO_ROLE, self._recorded_role)
         recorded = np.where(self.restart & (recorded == -1), FOLLOWER, recorded)
-        role, term = self.carry_forward(recorded, recorded != -1), self.carry_forward(self.term, recorded != -1)
+        role = self.carry_forward(recorded, recorded != -1)
+        term = self.carry_forward(self.term, recorded != -1)
         return np.where((role == LEADER) & (term != self.term), FOLLOWER, np.maximum(role, -1))
 
     @property
@@ -280,7 +283,8 @@ class ServerStates(Timeline):
     @cached_property
     def applied(self) -> Applied:
         """The applied entries, in file order."""
-        index, command = self.numbers("raft.apply_index"), self.texts("raft.apply_digest")
+        index = self.numbers("raft.apply_index")
+        command = self.texts("raft.apply_digest")
         at = np.flatnonzero(index >= 0)
         term = self.numbers("raft.apply_term")
         return self.in_file_order(
@@ -311,7 +315,8 @@ class ServerStates(Timeline):
         applied = self.numbers("raft.apply_index")
         applies = np.append(np.flatnonzero(applied >= 0), len(applied) - 1)
         position = np.searchsorted(applies[:-1], at)
-        last, following = applies[position - 1], applies[position]
+        last = applies[position - 1]
+        following = applies[position]
         same = (last < at) & (at < following) & (self.process[last] == self.process[following])
         replays = same & (applied[following] >= 0) & (applied[following] <= applied[last])
         # A snapshot is not a replay.

@@ -11,7 +11,8 @@ from tracekit.checks.raft.state import Leaders, ServerStates
 from tracekit.checks.rules.facts import Facts
 from tracekit.trace.schema import Kind
 
-REQUEST, RESPONSE = "raft.request_vote", "raft.request_vote_response"
+REQUEST = "raft.request_vote"
+RESPONSE = "raft.request_vote_response"
 
 
 @immutable
@@ -67,7 +68,8 @@ def unrecorded_own_votes(raft: ServerStates, votes: Votes) -> tuple[Votes, Int64
     certain only if it entered the term as a candidate or went on to lead it. Also returns where it is not certain.
     """
     at = np.flatnonzero(raft.campaigns & (raft.term >= 0))
-    process, entered = raft.process[at], (raft.before(raft.term) != raft.term)[at] & ~raft.restart[at]
+    process = raft.process[at]
+    entered = (raft.before(raft.term) != raft.term)[at] & ~raft.restart[at]
     entered &= raft.states_role[at]  # Otherwise it may have stepped down when it entered the term.
     stated = raft.present("raft.term")[at]
     own = Votes(at, process, raft.term[at], process, np.zeros(len(at), np.bool_), stated)
@@ -110,7 +112,8 @@ def may_have_voted(raft: ServerStates, won: Leaders) -> Bool:
     A process that records its votes is ruled out if the winner records every response since it became a candidate. If
     no responses are recorded at all, it is ruled out if its log begins in an earlier term and reaches the election.
     """
-    responses, records = raft.named(RESPONSE), raft.records_in_run(lambda view: view.present("raft.vote"))
+    responses = raft.named(RESPONSE)
+    records = raft.records_in_run(lambda view: view.present("raft.vote"))
     ended = ~_log_reaches_election(raft, won)
     if raft.sections.any(responses):
         shows_receipts = raft.shows_in_run(lambda view: view.named(RESPONSE) & view.kind(Kind.RECEIVE))
@@ -155,7 +158,8 @@ def _may_repeat_its_vote(raft: ServerStates, won: Leaders) -> Bool:
 
 def _all_votes_recorded(raft: ServerStates, won: Leaders) -> Bool:
     """Whether every vote that the winner received since it became a candidate is recorded with sender and term."""
-    term, reject = raft.numbers("raft.message_term"), raft.numbers("raft.message_reject")
+    term = raft.numbers("raft.message_term")
+    reject = raft.numbers("raft.message_reject")
     unclear = (reject != 1) & (np.minimum.reduce([reject, term, raft.peer]) < 0)
     at = np.flatnonzero(raft.named(RESPONSE) & raft.kind(Kind.RECEIVE) & unclear)
     responses = _UnclearResponse(at, raft.process[at], term[at])
@@ -184,6 +188,7 @@ def candidacies(logs: Logs, votes: Votes) -> Candidacy:
     sources += Candidacy(asks, candidate, term, last_term, last_index, asks >= 0)
     vote, of = votes.join(sources, "candidate", "term")
     rank = sources.asked[of] * (1 + (sources.at[of] == votes.at[vote]))
-    order, chosen = order_by(rank, sources.last_term[of], sources.last_index[of]), np.zeros(len(votes), np.int64)
+    order = order_by(rank, sources.last_term[of], sources.last_index[of])
+    chosen = np.zeros(len(votes), np.int64)
     chosen[vote[order]] = of[order]  # The last assignment wins.
     return sources[chosen]

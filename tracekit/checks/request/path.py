@@ -42,14 +42,16 @@ def critical_path(
     """
     shares: dict[int, Share] = {}
     chained = set(chain)
-    waiting, limit = [], spans[chain[-1]].end
+    waiting = []
+    limit = spans[chain[-1]].end
     for span in reversed(chain):
         end = min(limit, spans[span].end)
         limit = min(spans[span].start, end)
         waiting.append((span, limit, end, 0))
     while waiting:
         span, start, end, shift = waiting.pop()
-        until, own = end, 0
+        until = end
+        own = 0
         placed = [(child, *_align(spans[child], spans[span], shift)) for child in children.get(span, ())]
         for child, begun, ended, moved in sorted(placed, key=lambda p: (-p[2], p[1], p[0])):
             begun = max(begun, start)

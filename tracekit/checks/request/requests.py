@@ -31,7 +31,8 @@ class Requests:
     """
 
     def __init__(self, execution: Execution) -> None:
-        self.execution, self.trace = execution, execution.trace
+        self.execution = execution
+        self.trace = execution.trace
         self.begin, self.finish = span_rows(self.trace)
 
     def codes(self, name: str, rows: Int64) -> Int64:
@@ -42,7 +43,8 @@ class Requests:
     def family(self) -> Family:
         """Which span caused which."""
         parent = self.codes("span.parent", self.begin)
-        ids, parents = self.trace.get("span.id"), self.trace.get("span.parent")
+        ids = self.trace.get("span.id")
+        parents = self.trace.get("span.parent")
         assert ids is not None, "the checks need it"
         if parents is not None and parents.texts is not None and parents.texts != ids.texts:
             among = numbers_of(pc.fill_null(pc.index_in(parents.texts, ids.texts), -2)).astype(np.int64)
@@ -50,7 +52,8 @@ class Requests:
         kinds = self.trace.get("span.kind")
         names = [] if kinds is None or kinds.texts is None else [text.upper() for text in kinds.texts.to_pylist()]
         known = np.array([*(SpanKind.__members__.get(name, SpanKind.INTERNAL) for name in names), SpanKind.INTERNAL])
-        service, instance = self.codes("span.service", self.begin), self.codes("span.instance", self.begin)
+        service = self.codes("span.service", self.begin)
+        instance = self.codes("span.instance", self.begin)
         return Family(
             self.codes("span.trace", self.begin) + 1, self.codes("span.id", self.begin), parent,
             known[self.codes("span.kind", self.begin)].astype(np.int64), combined(service, instance),
@@ -107,7 +110,8 @@ class Requests:
 
     def text(self, name: str, span: int, at_end: bool = False) -> str:
         """A span's value in a column, as a string; empty if it has none."""
-        column, row = self.trace.get(name), int((self.finish if at_end else self.begin)[span])
+        column = self.trace.get(name)
+        row = int((self.finish if at_end else self.begin)[span])
         value = None if column is None or row < 0 else column.at(row)
         return "" if value is None else str(value)
 

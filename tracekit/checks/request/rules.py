@@ -18,8 +18,9 @@ from tracekit.execution import Execution, Options
 from tracekit.order.spans import combined, roots
 from tracekit.results import CheckResult, Violation
 
-MAX_LISTED, MAX_KEPT = 3, 20
-"""How many groups a remark names, and how many the facts keep. The rest are only counted."""
+# How many groups a remark names, and how many the facts keep. The rest are only counted.
+MAX_LISTED = 3
+MAX_KEPT = 20
 CALLER_FIELDS = ("peer.service", "client.address", "net.peer.name", "net.peer.ip", "http.client_ip")
 """Attributes in which a server names its caller."""
 QUERY_FIELDS = (
@@ -57,7 +58,8 @@ def time(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     usual = f" (median {duration(median)}, 99th percentile {duration(high)})" if len(ended) > 1 else ""
     shown = waterfall(r, slowest)
     assert shown.moment is not None, "a waterfall is a picture"
-    most, whole = max(shown.moment["spans"], key=lambda span: span["own"]), shown.moment["took"]
+    most = max(shown.moment["spans"], key=lambda span: span["own"])
+    whole = shown.moment["took"]
     where = f" and started work that finished after {duration(whole)}" if whole > r.took[slowest] else ""
     where += f", {duration(most['own'])} of it in {most['name']}" if len(shown.moment["spans"]) > 1 else ""
     facts = {"requests": len(r.roots), "median_ns": median, "p99_ns": high, "slowest_ns": int(r.took[slowest]),
@@ -109,7 +111,8 @@ def clocks(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     """Calls that were received before they were sent, which shows that the two clocks differ."""
     called = np.flatnonzero(r.family.is_remote)
     early = r.start[r.family.caused_by[called]] - r.start[called]
-    called, early = called[early > 0], early[early > 0]
+    called = called[early > 0]
+    early = early[early > 0]
     if not len(called):
         return "", {"early": 0}, ()
     by: dict[str, int] = {}
@@ -149,7 +152,8 @@ def retries(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]
 def retried(group: Int64, start: Int64, end: Int64, failed: Bool) -> Bool:
     """Which calls began after the previous one in their group had ended in an error."""
     order = order_by(group, start)
-    before, after = order[:-1], order[1:]
+    before = order[:-1]
+    after = order[1:]
     again = np.zeros(len(group), np.bool_)
     again[after] = (group[before] == group[after]) & failed[before] & (end[before] <= start[after])
     return again

@@ -30,7 +30,8 @@ def waterfall(r: Requests, root: int) -> Violation:
     # Follow work that is mostly asynchronous to its end. For a failure, only what led to it matters.
     chain = _chain(r, root, last) if after > r.took[root] and not r.failed[root] else [root]
     shares = critical_path(spans, children, chain)
-    order, depth = [], {root: 0}
+    order = []
+    depth = {root: 0}
     waiting = [root]
     while waiting:  # Callers before callees, in time order.
         span = waiting.pop()
@@ -73,7 +74,8 @@ def waterfall(r: Requests, root: int) -> Violation:
 def _working(span: Share, children: Sequence[Share], root: Share) -> list[list[int]]:
     """The intervals in which a span waited for no child, counted from the start of the request."""
     waits = sorted((child.start, child.end) for child in children if child.start < span.end)
-    starts, ends = [span.start, *(end for _, end in waits)], [*(start for start, _ in waits), span.end]
+    starts = [span.start, *(end for _, end in waits)]
+    ends = [*(start for start, _ in waits), span.end]
     between = [[start - root.start, end - root.start] for start, end in zip(starts, ends, strict=True) if start < end]
     return sorted(sorted(between, key=lambda pair: pair[0] - pair[1])[:MAX_INTERVALS])
 
@@ -95,11 +97,13 @@ def _chain(r: Requests, root: int, last: int) -> list[int]:
 def _tree(r: Requests, root: int) -> tuple[dict[int, Timed], dict[int, list[int]]]:
     """The spans of a request with their times, and the children of each. O(n)."""
     same = np.flatnonzero(r.family.trace == r.family.trace[root])[:MAX_SPANS]
-    caused_by, kind = r.family.caused_by, r.family.kind
+    caused_by = r.family.caused_by
+    kind = r.family.kind
     children: dict[int, list[int]] = {}
     for span, parent in zip(same.tolist(), caused_by[same].tolist(), strict=True):
         children.setdefault(parent, []).append(span)
-    spans, waiting = {}, [root]
+    spans = {}
+    waiting = [root]
     while waiting:
         span = waiting.pop()
         parent = int(caused_by[span])

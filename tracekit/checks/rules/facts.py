@@ -41,7 +41,8 @@ class Facts:
 
     def __add__(self, other: Self) -> Self:
         """Appends other facts of the same relation."""
-        mine, others = self.columns, other.columns
+        mine = self.columns
+        others = other.columns
         return type(self)(*[np.concatenate((mine[name], others[name]), axis=None) for name in mine])
 
     @property
@@ -167,7 +168,8 @@ def expand_ranges(low: Int64, high: Int64) -> tuple[Int64, Int64]:
 
 
 def _keys(mine: Facts, other: Facts, names: Sequence[str], renamed: Mapping[str, str]) -> list[list[Int64]]:
-    ours, theirs = [*names, *renamed], [*names, *renamed.values()]
+    ours = [*names, *renamed]
+    theirs = [*names, *renamed.values()]
     return [[mine.columns[name] for name in ours], [other.columns[name] for name in theirs]]
 
 

@@ -15,7 +15,8 @@ ORDER_FIELDS = frozenset({"message", "peer", "index"})
 
 def domain_occurs(execution: Execution, domain: str) -> bool:
     """Whether the trace has any event or field of a domain."""
-    trace, prefix = execution.trace, f"{domain}."
+    trace = execution.trace
+    prefix = f"{domain}."
     return any(name.startswith(prefix) for name in (*trace.names, *trace.columns))
 
 

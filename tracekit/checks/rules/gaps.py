@@ -89,7 +89,8 @@ class Gaps:
     """
 
     def __init__(self, execution: Execution) -> None:
-        self.execution, self.trace = execution, execution.trace
+        self.execution = execution
+        self.trace = execution.trace
         coverage = self.trace.run.coverage
         self.marked_complete = self.trace.complete
         self.late_starts = tuple(name for name, ends in coverage.items() if not ends.get("start", True))
@@ -153,7 +154,8 @@ class Gaps:
     @cached_property
     def missing_row_count(self) -> int | None:
         """How many events were skipped or left out of `seq`. None if fields were skipped, which no count describes."""
-        trace, program = self.trace, self.execution.program_order
+        trace = self.trace
+        program = self.execution.program_order
         if any(entry.field is not None for entry in trace.set_aside.first):
             return None
         left_out = 0 if program.counted else int(np.maximum(program.steps(trace) - 1, 0).sum())
@@ -177,7 +179,9 @@ class Gaps:
         """
         if self.marked_complete:
             return None
-        messages, outline, sections = self.execution.messages, self.trace.outline, self.execution.derive(sections_of)
+        messages = self.execution.messages
+        outline = self.trace.outline
+        sections = self.execution.derive(sections_of)
         received_early = sections.any(messages.receives[messages.send_of[messages.receives] > messages.receives])
         if received_early or (
             outline.concatenated if outline else self._is_contiguous and not self._in_order_of_events
@@ -188,7 +192,8 @@ class Gaps:
     @property
     def _is_contiguous(self) -> bool:
         """Whether there are several processes, and the rows of each follow each other."""
-        process, sections = self.trace.process, self.execution.derive(sections_of)
+        process = self.trace.process
+        sections = self.execution.derive(sections_of)
         stretches = sections.count(np.flatnonzero(np.diff(process, prepend=-1)))
         return bool(sections.agree((stretches == sections.count_distinct(process)) & (stretches > 1)))
 
@@ -211,7 +216,8 @@ class Gaps:
     @cached_property
     def absent_processes(self) -> frozenset[str]:
         """Processes that the run names and that have no event, unless their coverage says that they were idle."""
-        trace, coverage = self.trace.whole, self.trace.run.coverage
+        trace = self.trace.whole
+        coverage = self.trace.run.coverage
         order = self.execution.program_order if trace is self.trace else ProgramOrder.of(trace)
         eventless = np.flatnonzero(np.diff(order.starts) == 0)
         named = {trace.processes[code] for code in eventless} | set(coverage).difference(trace.processes)
@@ -221,7 +227,8 @@ class Gaps:
     @property
     def too_few_nodes(self) -> Statement | None:
         """Says so if fewer processes have events than the run declares."""
-        declared, recorded = self.trace.run.n or 0, len(unique(self.trace.whole.process))
+        declared = self.trace.run.n or 0
+        recorded = len(unique(self.trace.whole.process))
         return _missing(f"not all {declared} nodes are recorded") if recorded < declared else None
 
     @property
@@ -231,7 +238,8 @@ class Gaps:
         Requests from clients that record nothing do not count.
         """
         trace = self.trace
-        names, ids = trace.get("name"), trace.get("message")
+        names = trace.get("name")
+        ids = trace.get("message")
         if names is None or ids is None:
             return None
         rows = np.flatnonzero(trace.is_kind(Kind.RECEIVE) & ids.present & (self.execution.messages.send_of < 0))
@@ -248,20 +256,24 @@ class Gaps:
 
         The sender is not declared whole, and its earlier and later messages of that name do have their sends.
         """
-        trace, messages = self.trace, self.execution.messages
+        trace = self.trace
+        messages = self.execution.messages
         if trace.outline and trace.outline.lost_send:
             return trace.outline.lost_send
-        peer, names = trace.get("peer"), trace.get("name")
+        peer = trace.get("peer")
+        names = trace.get("name")
         if peer is None or not len(messages.orphans):
             return None
-        sender, position = trace.process_codes(peer).astype(np.int64), self.execution.program_order.index
+        sender = trace.process_codes(peer).astype(np.int64)
+        position = self.execution.program_order.index
         channel = pair_codes(sender, trace.process.astype(np.int64))
         matched = np.flatnonzero(messages.send_of >= 0)
         name = np.zeros(len(trace), np.int64) if names is None else names.values.astype(np.int64)
         orphans = messages.orphans[~isin(sender[messages.orphans], [*map(trace.process_code, self.declared_whole)])]
         orphans = orphans[isin(pair_codes(sender, name)[orphans], pair_codes(sender, name)[matched])]
         channels, of = np.unique(channel[np.append(orphans, matched)], return_inverse=True)
-        first, last = np.full(len(channels), len(trace)), np.full(len(channels), -1)
+        first = np.full(len(channels), len(trace))
+        last = np.full(len(channels), -1)
         np.minimum.at(first, of[len(orphans) :], position[matched])
         np.maximum.at(last, of[len(orphans) :], position[matched])
         own = of[: len(orphans)]
@@ -284,7 +296,9 @@ class DeclaredWhole:
     """
 
     def __init__(self, execution: Execution) -> None:
-        self.execution, self.trace, self.gaps = execution, execution.trace, execution.derive(Gaps)
+        self.execution = execution
+        self.trace = execution.trace
+        self.gaps = execution.derive(Gaps)
         self._reasons: dict[tuple[int, Kind, int], Statement | None] = {}
 
     @cached_property
@@ -325,7 +339,8 @@ class DeclaredWhole:
         return skipped or self.gaps.in_transport or self.gaps.unmarked_file
 
     def _log_gap(self, process: int) -> Statement | None:
-        run, outline = whole_run(self.execution), self.trace.outline
+        run = whole_run(self.execution)
+        outline = self.trace.outline
         rows = run.program_order.of_process(process) if 0 <= process < len(run.trace.processes) else ()
         if not len(rows):
             return _missing("the other process has no recorded events")
@@ -348,7 +363,9 @@ class DeclaredWhole:
         return own_components(self.trace.whole)
 
     def _unrecorded_sort(self, process: int, kind: Kind, name: int) -> Statement | None:
-        trace, names, who = self.trace, self.trace.get("name"), self.trace.processes[process]
+        trace = self.trace
+        names = self.trace.get("name")
+        who = self.trace.processes[process]
         if names is None or name < 0:
             return _missing(f"{who} may leave out some kinds of messages (they have no `name`)")
         if ((trace.process == process) & (trace.kind == kind) & (names.values == name)).any():
@@ -367,7 +384,8 @@ def visible_gap(execution: Execution, unreadable: Statement | None) -> Statement
 
     unreadable: what the caller could not read. It is reported unless whole processes or their order are missing.
     """
-    gaps, unordered = execution.derive(Gaps), execution.happens_before.unordered
+    gaps = execution.derive(Gaps)
+    unordered = execution.happens_before.unordered
     if gaps.partial:
         return _missing(f"the start or end of {min(gaps.partial)} is not recorded")
     if too_few := gaps.too_few_nodes:
@@ -397,7 +415,8 @@ def earlier_receipts(execution: Execution) -> Statement | None:
 
     None if every receipt appears to be recorded, or if the channels are declared to deliver each message once.
     """
-    gaps, nameless = execution.derive(Gaps), whole_run(execution).messages.nameless[1]
+    gaps = execution.derive(Gaps)
+    nameless = whole_run(execution).messages.nameless[1]
     if execution.trace.run.channels.get("reliable"):
         return None
     if skipped := gaps.skipped(lambda field: field in ("message", "seq")):

@@ -97,7 +97,8 @@ def describe_missing(execution: Execution, field: str, row: int) -> Statement:
     trace = execution.trace
     if field in domain_fields() and (unrecorded := missing_fields(execution, field)):
         return unrecorded[0]
-    column, source = trace.get(field), trace.source(row)
+    column = trace.get(field)
+    source = trace.source(row)
     problem = "negative" if column is not None and column.at(row) is not None else "missing"
     where = f" ({source})" if source else ""
     # Other events have the field, so this kind of log does record it.
@@ -126,7 +127,8 @@ class IncompleteEvents:
         return self._lacking[expected, field]
 
     def _find(self, expected: Expected, field: str) -> Int64:
-        trace, nothing = self.trace, np.empty(0, np.int64)
+        trace = self.trace
+        nothing = np.empty(0, np.int64)
         if field not in trace and not expected.always:
             return nothing
         has_field = _has(trace, field)

@@ -67,7 +67,8 @@ class Past:
         requests_unrecorded: bool = False,
     ) -> None:
         self.timeline = timeline
-        messages, sections = timeline.execution.messages, timeline.sections
+        messages = timeline.execution.messages
+        sections = timeline.sections
         receives = timeline.rows[timeline.kind(Kind.RECEIVE) & isin(timeline.process, members)]
         matched = messages.send_of[receives] >= 0
         unrecorded = tuple(name for request, name in responses.items() if self._is_unrecorded(request, name))
@@ -150,7 +151,8 @@ class Past:
 
         Each entry is the position after that process's last event in the past. An event is in its own past.
         """
-        timeline, starts = self.timeline, self.timeline.execution.program_order.starts
+        timeline = self.timeline
+        starts = self.timeline.execution.program_order.starts
         until = np.empty((len(at), len(starts) - 1), np.int64)
         indexed = self._by_index(at)
         until[~indexed] = starts[:-1] + timeline.execution.happens_before.frontiers(timeline.rows[at[~indexed]])
@@ -177,7 +179,8 @@ class Past:
 
     def precedes(self, first: Int64, second: Int64) -> Bool:
         """Whether each event of `first` is in the past of its counterpart in `second`, or is the same event."""
-        rows, indexed = self.timeline.rows, self._by_index(second)
+        rows = self.timeline.rows
+        indexed = self._by_index(second)
         before: Bool = self.timeline.execution.happens_before.precedes(rows[first], rows[second]) & ~indexed
         before |= first == second
         if indexed.any():

@@ -50,34 +50,43 @@ class RealTime:
         reading = timeline.numbers(self.clock)
         self.known: Bool = readable & (reading > -MAX_READING) & (reading < MAX_READING)
         self.reading: Int64 = np.where(self.known, reading, 0)
-        self.assumed, differ = False, ""
+        self.assumed = False
+        differ = ""
         self._offsets: Offsets | None = None
         self.skew = Skew.uniform(timeline.trace, 0)
         if self.clock == "time_ns":
-            execution, everybody = timeline.execution, np.arange(len(timeline.trace.processes))
+            execution = timeline.execution
+            everybody = np.arange(len(timeline.trace.processes))
             asked_ns = execution.options.skew_ns
             clocks = compare_clocks(timeline.trace, everybody, asked_ns, lambda: execution.happens_before)
-            self.skew, self.assumed = clocks.skew, clocks.basis is Basis.ASSUMED and not asked_ns
+            self.skew = clocks.skew
+            self.assumed = clocks.basis is Basis.ASSUMED and not asked_ns
             # Messages in other parts may contradict the offsets that those of one part allow.
             by_messages = clocks.basis is Basis.REFUTED and not timeline.by_column
             self._offsets = offsets_of(execution.happens_before) if by_messages else None
             differ = _describe(clocks, unique(timeline.process[at]), bool(asked_ns))
             differ = BY_MESSAGES if self._offsets is not None else differ
         self._time: Int64 | None = self.reading if self.clock else None
-        self.total, text = self.clock == "true_time_ns", differ or "happens-before only"
+        self.total = self.clock == "true_time_ns"
+        text = differ or "happens-before only"
         if timeline.one_recorder:
-            self._time, self.total, text = timeline.numbers("index"), True, "index (one recorder)"
+            self._time = timeline.numbers("index")
+            self.total = True
+            text = "index (one recorder)"
         elif self.total:
             text = "the simulator's clock"
         elif in_file_order and not self.clock:
-            self._time, self.total, text = timeline.rows, True, "file order (assumed to come from one recorder)"
+            self._time = timeline.rows
+            self.total = True
+            text = "file order (assumed to come from one recorder)"
         self.text = Statement(Assumed.REAL_TIME, text)
         if self.assumed and not self.total:
             self.text = Guess(Assumed.REAL_TIME, "one shared clock", "assumed", "--skew DURATION")
 
     def before(self, first: Int64, second: Int64) -> Bool:
         """Whether each event in `first` certainly came before its partner in `second`. O(1) per pair."""
-        rows, process = self.timeline.rows, self.timeline.process
+        rows = self.timeline.rows
+        process = self.timeline.process
         precedes = self.timeline.execution.happens_before.precedes
         causal: Bool = precedes(rows[first], rows[second])
         if self._time is None:
@@ -116,15 +125,19 @@ class RealTime:
         It is empty unless their order rests on the assumption of one shared clock.
         """
         first, second = np.array(pairs, np.int64).reshape(-1, 2).T
-        rows, gaps = self.timeline.rows, self.reading[second] - self.reading[first]
+        rows = self.timeline.rows
+        gaps = self.reading[second] - self.reading[first]
         gaps = gaps[~self.timeline.execution.happens_before.precedes(rows[first], rows[second]) & (gaps > 0)]
         return {"excused_by_skew_ns": int(gaps.min())} if self.assumed and not self.total and len(gaps) else {}
 
     def shows(self, time: Int64, process: Int64, at: Int64) -> Answers:
         """Whether each time on the clock of a process had been reached at the corresponding event."""
-        there, here = self.reading[at], self.timeline.process[at]
-        (ahead, capped), (behind, floored) = self._ahead(process, here), self._ahead(here, process)
-        reached, early = capped & (time + ahead <= there), floored & (there + behind < time)
+        there = self.reading[at]
+        here = self.timeline.process[at]
+        ahead, capped = self._ahead(process, here)
+        behind, floored = self._ahead(here, process)
+        reached = capped & (time + ahead <= there)
+        early = floored & (there + behind < time)
         return np.where(self.known[at] & reached, YES, np.where(self.known[at] & early, NO, MAYBE))
 
     def in_order(self, at: Int64) -> Int64:

@@ -24,7 +24,9 @@ class RowView:
     """A family's view of a trace in which an event's position is its row. For program order, use `Timeline`."""
 
     def __init__(self, execution: Execution) -> None:
-        self.execution, self.trace, self.messages = execution, execution.trace, execution.messages
+        self.execution = execution
+        self.trace = execution.trace
+        self.messages = execution.messages
 
     @cached_property
     def peer(self) -> Codes:

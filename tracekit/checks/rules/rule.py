@@ -261,7 +261,8 @@ def rule(
             family = execution.derive(view)
             finding = function(family)
             if declared is not None and not declared(execution):
-                remark, remarkable = finding.remark, finding.remarkable
+                remark = finding.remark
+                remarkable = finding.remarkable
                 return CheckResult(applicable=False, facts=finding.facts, remark=remark, remarkable=remarkable)
             explained = _allow_for_gaps(execution, finding, matters, prefix, allows_for_missing)
             result = _result(family, finding, explained, finding.unit or unit, needs, method)
@@ -337,7 +338,8 @@ def _result(
 
 def _earliest(view: View, finding: Finding) -> Sequence[Any]:
     """The broken cases to describe, in the rule's order. The earliest one is always among them."""
-    broken, most = finding.broken, view.execution.options.listed
+    broken = finding.broken
+    most = view.execution.options.listed
     if len(broken) <= most or most < 1:
         return broken[:most]
     at = _positions(finding, broken)
@@ -363,5 +365,6 @@ def _describe_undecided(view: View, finding: Finding, unit: str) -> tuple[Statem
 
 def _undecided(view: View, finding: Finding) -> Int64:
     """The positions of the undecided cases, except those that another part of the run judges."""
-    deferred, at = view.execution.deferred, finding.undecided
+    deferred = view.execution.deferred
+    at = finding.undecided
     return at if deferred is None or not len(at) else at[~deferred[view.rows_at(at)]]

@@ -47,7 +47,8 @@ class Sections:
     """
 
     def __init__(self, bounds: Int64, work: int) -> None:
-        self.bounds, self.work = bounds, work
+        self.bounds = bounds
+        self.work = work
 
     def __len__(self) -> int:
         return len(self.bounds) - 1

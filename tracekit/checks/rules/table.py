@@ -24,7 +24,8 @@ class Table:
     """
 
     def __init__(self, timeline: Timeline, positions: Sequence[int]) -> None:
-        self.timeline, self.positions = timeline, list(positions)
+        self.timeline = timeline
+        self.positions = list(positions)
         self.rows: dict[str, dict[str, dict[str, Any]]] = {}
         self.values: dict[str, str] = {}
 

@@ -41,7 +41,8 @@ def _by_position(execution: Execution) -> tuple[Int64, Int64 | Packed, Bool]:
 
 
 def _names_by_position(execution: Execution) -> NDArray[Any]:
-    column, rows = execution.trace.get("name"), execution.program_order.rows
+    column = execution.trace.get("name")
+    rows = execution.program_order.rows
     return rows if column is None else column.values[rows]
 
 
@@ -62,7 +63,8 @@ class Timeline:
     begin: Expanding[Int64] = Expanding()
 
     def __init__(self, execution: Execution) -> None:
-        self.execution, self.trace = execution, execution.trace
+        self.execution = execution
+        self.trace = execution.trace
         self.rows = execution.program_order.rows
         self.process, self.begin, self.first = execution.derive(_by_position)
         self.sections = execution.derive(sections_of)
@@ -103,7 +105,8 @@ class Timeline:
 
     def numbers(self, column: str) -> Int64:
         """A column of integers; -1 where absent."""
-        data, kind = self.trace.get(column), self.integer_type(column)
+        data = self.trace.get(column)
+        kind = self.integer_type(column)
         if data is None or data.texts is not None:
             return np.full(len(self.rows), -1, kind)
         return data.gather(self.rows, kind)
@@ -114,7 +117,8 @@ class Timeline:
         code: maps a string to its code. By default the codes are arbitrary, but equal for equal strings.
         at: the positions to read.
         """
-        data, rows = self.trace.get(column), self.rows[at]
+        data = self.trace.get(column)
+        rows = self.rows[at]
         if data is None or data.texts is None:
             return np.full(len(rows), -1, self.integer_type(column))
         codes = range(len(data.texts)) if code is None else map(code, data.texts.to_pylist())
@@ -225,7 +229,9 @@ class Timeline:
         peer = self.texts("peer", lambda name: self.codes.get(name, -1))
         if not (self.kind(Kind.SEND, Kind.RECEIVE) & (peer < 0)).any():
             return peer
-        process, sends, other = self.trace.process, self.execution.messages.send_of, np.full(len(self.rows), -1)
+        process = self.trace.process
+        sends = self.execution.messages.send_of
+        other = np.full(len(self.rows), -1)
         receives = np.flatnonzero(sends >= 0)
         sends = sends[receives]
         other[sends] = process[receives]
@@ -247,7 +253,8 @@ class Timeline:
         if lists is None or not isinstance(lists.items, Column) or lists.items.texts is None:
             return np.empty(0, np.int64), np.empty(0, np.int64)
         codes = np.array([*(self.codes.get(text, -1) for text in lists.items.texts.to_pylist()), -1], np.int64)
-        process, at = codes[lists.items.values], np.repeat(self.positions, np.diff(lists.offsets))
+        process = codes[lists.items.values]
+        at = np.repeat(self.positions, np.diff(lists.offsets))
         return process[process >= 0], at[process >= 0]
 
     def groups(self, *columns: str) -> tuple[Int64, list[tuple[tuple[int, ...], ...]]]:
@@ -312,7 +319,8 @@ class Timeline:
 
         These have at least one of `events`, and their logs are declared whole (see `tracekit.checks.rules.gaps`).
         """
-        recorded, policy = self.assumed_whole.records(events), self.execution.derive(DeclaredWhole)
+        recorded = self.assumed_whole.records(events)
+        policy = self.execution.derive(DeclaredWhole)
         for process in np.flatnonzero(recorded).tolist():
             recorded[process] = policy.why_incomplete(process) is None
         return recorded
@@ -337,7 +345,8 @@ class Timeline:
 
     def merely_counts(self, command: str, index: str) -> tuple[Statement, ...]:
         """A reason if every command is spelled like its index, so that no two commands at an index can differ."""
-        commands, indices = self.trace.get(command), self.trace.get(index)
+        commands = self.trace.get(command)
+        indices = self.trace.get(index)
         if commands is None or indices is None or indices.texts is not None:
             return ()
         rows = np.flatnonzero(commands.present & indices.present)

@@ -80,7 +80,8 @@ def in_causal_order(execution: Execution, rows: Sequence[int]) -> list[int]:
 
 def edges(execution: Execution, rows: Sequence[int]) -> tuple[Edge, ...]:
     """Links each event to the nearest earlier one that happens before it, and each receive to its send."""
-    links, order = [], execution.happens_before
+    links = []
+    order = execution.happens_before
     for i, row in enumerate(rows):
         nearest = next((earlier for earlier in reversed(rows[:i]) if bool(order.precedes(earlier, row))), None)
         sends = [send for send in order.senders(row).tolist() if send in rows]

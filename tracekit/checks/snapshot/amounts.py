@@ -26,7 +26,9 @@ class Amounts:
 
     def __init__(self, execution: Execution) -> None:
         self.s = s = execution.derive(Snapshots)
-        value, stated, messages = s.numbers("snapshot.value"), s.present("snapshot.value"), s.computation
+        value = s.numbers("snapshot.value")
+        stated = s.present("snapshot.value")
+        messages = s.computation
         self.is_carried = stated[messages.at] | stated[messages.end]
         self.carried = np.where(stated[messages.at], value[messages.at], value[messages.end]) * self.is_carried
 
@@ -34,13 +36,15 @@ class Amounts:
     def recorded(self) -> tuple[Int64, Bool]:
         """Shape (n,): what each recorded state holds, and whether that is known. A channel holds what it lists."""
         s = self.s
-        value, stated = s.numbers("snapshot.value").copy(), s.present("snapshot.value").copy()
+        value = s.numbers("snapshot.value").copy()
+        stated = s.present("snapshot.value").copy()
         at = s.notes["channel_recorded"].at
         at = at[~stated[at] & (s.sizes(at) >= 0)]
         names = s.names_of(s.computation[self.is_carried])
         message = pc.index_in(s.listed_names(at), value_set=names).fill_null(-1).to_numpy()
         of = np.repeat(at, s.sizes(at))
-        value[at], stated[at] = 0, True
+        value[at] = 0
+        stated[at] = True
         np.add.at(value, of, np.append(self.carried[self.is_carried], 0)[message])
         stated[of[message < 0]] = False
         return value[self.source], stated[self.source]
@@ -93,7 +97,8 @@ class Amounts:
     @cached_property
     def _initial(self) -> tuple[Int64, Int64] | None:
         """Each process with each initial balance that its events imply; None unless all members have one."""
-        s, messages = self.s, self.s.computation
+        s = self.s
+        messages = self.s.computation
         stated = s.present("snapshot.balance")
         if not stated.any() or messages.stray.any():
             return None
@@ -104,7 +109,8 @@ class Amounts:
             stated = at_start
         elif not shows_transfers or not np.array_equal(unique(s.process[stated]), members):
             return None
-        change, received = np.zeros(len(stated), np.int64), messages.received < UNRECORDED
+        change = np.zeros(len(stated), np.int64)
+        received = messages.received < UNRECORDED
         change[messages.at] -= self.carried
         change[messages.received[received]] += self.carried[received]
         gained = np.cumsum(change)

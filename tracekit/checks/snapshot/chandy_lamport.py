@@ -46,7 +46,9 @@ def judge_markers(s: Snapshots) -> Finding:
 def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
     """Section 3: p sends one marker along each channel, after p records its state and before p sends further messages
     along the channel."""
-    state, marker, further = c.sender_recorded, c.marker_sent, c.further_sent
+    state = c.sender_recorded
+    marker = c.marker_sent
+    further = c.further_sent
     yield forbid(
         s, c, "marker-before-recording",
         "{p} sent the marker of snapshot {s} to {q} before it recorded its own state. It must record its state first.",
@@ -69,7 +71,9 @@ def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
 def marker_receiving_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
     """Section 3: if q has not recorded its state when it receives a marker, q records it then, before it goes on."""
     c = c[order_by(c.marker_received)].first("snapshot", "receiver")
-    state, marker, further = c.receiver_recorded, c.marker_received, c.went_on
+    state = c.receiver_recorded
+    marker = c.marker_received
+    further = c.went_on
     yield forbid(
         s, c, "recorded-late",
         "{q} received a marker of snapshot {s} and handled other messages before it recorded its state. A process "

@@ -29,7 +29,8 @@ def compare_channel_sums(s: Snapshots, c: Channels) -> Iterator[Finding]:
     value, stated = amounts.recorded
     c = c[stated[c.channel_recorded] & amounts.is_carried.all()]
     channel, message = s.received_between(c, c.receiver_recorded, c.marker_received)
-    arrived, recorded = np.zeros(len(c), np.int64), value[c.channel_recorded]
+    arrived = np.zeros(len(c), np.int64)
+    recorded = value[c.channel_recorded]
     np.add.at(arrived, channel, amounts.carried[message])
     for anomaly, broken, doubt in (
         ("message-missing-in-channel", recorded < arrived, False),
@@ -54,21 +55,25 @@ def compare_channel_states(
     reordered: the summary of a wrong order, if order matters.
     """
     channel, message = there
-    present, listed = s.names_of(s.computation[message]), s.listed_names(c.channel_recorded)
+    present = s.names_of(s.computation[message])
+    listed = s.listed_names(c.channel_recorded)
     # The messages that were there come first, then those that are listed.
-    names, was_there = pa.concat_arrays([present, listed]), np.arange(len(present) + len(listed)) < len(present)
+    names = pa.concat_arrays([present, listed])
+    was_there = np.arange(len(present) + len(listed)) < len(present)
     of = np.append(channel, np.repeat(np.arange(len(c)), s.sizes(c.channel_recorded)))
     code = pc.fill_null(names.dictionary_encode().indices, -1).to_numpy().astype(np.int64)
     alike = factorize(of * (len(code) + 1) + code)[1]
     missed = np.bincount(alike[was_there], minlength=len(code)) - np.bincount(alike[~was_there], minlength=len(code))
-    lacking, added = was_there & (missed[alike] > 0), ~was_there & (missed[alike] < 0)
+    lacking = was_there & (missed[alike] > 0)
+    added = ~was_there & (missed[alike] < 0)
 
     def some(chosen: Bool) -> Bool:
         """Which channels have any of these messages."""
         return isin(np.arange(len(c)), of[chosen])
 
     # A process that lists messages under unknown names may mean recorded ones.
-    unknown, nameless = added.copy(), np.append(~s.has_name(s.computation[message]), np.full(len(listed), False))
+    unknown = added.copy()
+    nameless = np.append(~s.has_name(s.computation[message]), np.full(len(listed), False))
     unknown[added] = ~s.is_known_name(names.filter(pa.array(added)))
     unclear = some(lacking & nameless)
     if unknown.any():
@@ -95,6 +100,7 @@ def compare_channel_states(
     )
     if reordered:
         compared = ~(some(lacking) | some(added))[of]
-        here, there_too = np.flatnonzero(compared & was_there), np.flatnonzero(compared & ~was_there)
+        here = np.flatnonzero(compared & was_there)
+        there_too = np.flatnonzero(compared & ~was_there)
         moved = isin(np.arange(len(c)), of[here[code[here] != code[there_too]]])
         yield forbid(s, c, "channel-out-of-order", reordered, shown, moved, names=s.names_in(c))

@@ -47,10 +47,8 @@ def once(s: Snapshots, c: Channels) -> Iterator[Finding]:
 
 
 def _once(s: Snapshots, c: Channels, sort: str) -> Finding:
-    (anomaly, sentence), notes = (
-        ONCE[sort],
-        s.notes[sort][s.notes[sort].among(c, "snapshot")],
-    )
+    anomaly, sentence = ONCE[sort]
+    notes = s.notes[sort][s.notes[sort].among(c, "snapshot")]
     subject: Subject = "sender" if sort == "sender_recorded" else "channel"
     alike = notes.per("snapshot", "sender", "receiver")
     several = alike.where(np.diff(alike.bounds) > 1)
@@ -85,10 +83,13 @@ def total_conserved(s: Snapshots, whole: Channels) -> Finding:
     If no channel states are logged, the processes hold at most the total.
     """
     amounts = s.execution.derive(Amounts)
-    id, totals, (value, stated) = s.coded("snapshot.id"), amounts.totals, amounts.recorded
+    id = s.coded("snapshot.id")
+    totals = amounts.totals
+    value, stated = amounts.recorded
     at = _parts(whole)
     cases = whole[~isin(whole.snapshot, id[at[~stated[at]]]) & (len(totals) == 1)].first("snapshot")
-    at, held = at[isin(id[at], cases.snapshot) & stated[at]], np.zeros(len(cases), np.int64)
+    at = at[isin(id[at], cases.snapshot) & stated[at]]
+    held = np.zeros(len(cases), np.int64)
     np.add.at(held, np.searchsorted(cases.snapshot, id[at]), value[at])
     strangers = bool((np.minimum(s.computation.sender, s.computation.receiver) < 0).any())
 
@@ -173,8 +174,10 @@ def _why_undecided(s: Snapshots, c: Channels, whole: Channels) -> Iterator[State
         code = Why.EVENTS_MISSING if s.trace.outline is None else Why.NOTHING_EXAMINED  # Another part may have one.
         lacking = "or of a channel" if s.logs_each_channel else "or a marker"
         yield Statement(code, f"no snapshot is complete: each lacks the state of a process {lacking}")
-    amounts, states = s.execution.derive(Amounts), c.channel_recorded[c.channel_recorded < UNRECORDED]
-    totals, stated = amounts.totals, amounts.recorded[1]
+    amounts = s.execution.derive(Amounts)
+    states = c.channel_recorded[c.channel_recorded < UNRECORDED]
+    totals = amounts.totals
+    stated = amounts.recorded[1]
     summed = stated[states] & amounts.is_carried.all() & isin(s.coded("snapshot.id")[states], s.marked)
     silent = int(((s.sizes(states) < 0) & ~summed).sum())
     yield from amounts.why_no_total()
@@ -226,13 +229,17 @@ def certificate(s: Snapshots, whole: Channels) -> list[dict[str, Any]]:
 
 
 def _linearize(s: Snapshots, states: Int64, ends: Int64, channels: Int64) -> tuple[Int64, Int64]:
-    order, begin, process = s.execution.happens_before, s.begin[states], s.process[states]
+    order = s.execution.happens_before
+    begin = s.begin[states]
+    process = s.process[states]
     first = states[[np.argmin(order.lamport(s.rows[states]))]]
     begun, ended = (Cut.past(order, s.rows[at]).counts[process] for at in (first, np.append(states, channels)))
     number, at = expand_ranges(np.minimum(begin + begun, ends), begin + ended)
     own = s.own[at] | (s.trace.kind[s.rows[at]] == Kind.FAULT)
-    number, at = number[~own], at[~own]
+    number = number[~own]
+    at = at[~own]
     order_of = order_by(order.lamport(s.rows[at]), s.rows[at])
-    number, at = number[order_of], at[order_of]
+    number = number[order_of]
+    at = at[order_of]
     inside = at < ends[number]
     return at[inside], at[~inside]

@@ -66,10 +66,13 @@ class Colored(Notes):
 
 def colors(s: Snapshots) -> Iterator[Finding]:
     """A message has the color of its sender, and a process turns red before it takes a red message."""
-    states, sent, color = s.notes["sender_recorded"], s.computation, s.colors
+    states = s.notes["sender_recorded"]
+    sent = s.computation
+    color = s.colors
     turned = np.zeros(len(s.rows), np.int64)
     np.maximum.at(turned, s.end_of_state(states.at), states.snapshot)
-    process, arrived = s.running_max(turned), sent.received < UNRECORDED
+    process = s.running_max(turned)
+    arrived = sent.received < UNRECORDED
     sender = np.where(sent.stray, color, process[sent.at])
     receiver = np.where(arrived, process[np.where(arrived, sent.received, 0)], color)
     if (deferred := s.execution.deferred) is not None:  # A state may be recorded in an earlier or a later window.
@@ -111,7 +114,8 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
     )  # fmt: skip
     c = with_listed_messages(s, c)
     sender, receiver = s.cut(c)
-    late, lost = s.traffic.late(c, sender, receiver), s.unreceived_before(c, sender)
+    late = s.traffic.late(c, sender, receiver)
+    lost = s.unreceived_before(c, sender)
     yield from compare_channel_states(
         s, c, (np.append(late[0], lost[0]), np.append(late[1], lost[1])),
         "The channel's state consists of the messages that {p} sent before recording its state and {q} had not "

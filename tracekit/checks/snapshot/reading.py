@@ -70,8 +70,11 @@ class Snapshots(Timeline):
     @cached_property
     def notes(self) -> Mapping[str, Notes]:
         """The events that name their snapshot and their channel, by sort (see `EVENTS`)."""
-        id, process, marker = self.coded("snapshot.id"), self.process, self._split_messages[0]
-        sent, received = marker[~marker.stray], marker[marker.received < UNRECORDED]
+        id = self.coded("snapshot.id")
+        process = self.process
+        marker = self._split_messages[0]
+        sent = marker[~marker.stray]
+        received = marker[marker.received < UNRECORDED]
         states = np.flatnonzero(self.named(RECORD) & ~self.present("snapshot.process"))
         channels = np.flatnonzero(self.named(CHANNEL_STATE))
         own = Notes(states, id[states], process[states], process[states])
@@ -135,7 +138,8 @@ class Snapshots(Timeline):
     @cached_property
     def marked(self) -> Int64:
         """The snapshots that are taken with markers."""
-        sent, received = self.notes["marker_sent"], self.notes["marker_received"]
+        sent = self.notes["marker_sent"]
+        received = self.notes["marker_received"]
         return union(sent.snapshot, received.snapshot)
 
     @cached_property
@@ -167,7 +171,9 @@ class Snapshots(Timeline):
 
     def first_position(self, c: Notes, sort: str) -> Int64:
         """The position of the first event of a sort for each channel or its end; `UNRECORDED` if there is none."""
-        first, notes, event = np.full(len(c), UNRECORDED), self.notes[sort], EVENTS[sort]
+        first = np.full(len(c), UNRECORDED)
+        notes = self.notes[sort]
+        event = EVENTS[sort]
         channel, note = c.join(notes, "snapshot", *([event.by] if event.name == RECORD else ["sender", "receiver"]))
         np.minimum.at(first, channel, notes.at[note])
         return first
@@ -186,13 +192,15 @@ class Snapshots(Timeline):
     @cached_property
     def _trigger(self) -> Int64:
         """For each recorded state, the receipt of the red message that triggered it; -1 if none did."""
-        states, received = self.notes["sender_recorded"], np.append(self.computation.received, UNRECORDED)
+        states = self.notes["sender_recorded"]
+        received = np.append(self.computation.received, UNRECORDED)
         receipts = np.append(np.flatnonzero(self.kind(Kind.RECEIVE)), -1)
         last = receipts[np.searchsorted(receipts[:-1], states.at) - 1]
         message = np.searchsorted(received[:-1], last)
         color = np.append(self.colors, -1)[message]
         red = (received[message] == last) & (last >= self.begin[states.at]) & ((color >= states.snapshot) | (color < 0))
-        before, stated = self.flags("snapshot.before_receive"), self.present("snapshot.before_receive")
+        before = self.flags("snapshot.before_receive")
+        stated = self.present("snapshot.before_receive")
         # A process that never says so is assumed to record its state before the red message that it just received.
         silent = ~stated[states.at] & ~self.assumed_whole.records(before)[states.sender] & (color >= 0)
         return np.where(red & (before[states.at] | silent), last, -1)
@@ -206,7 +214,8 @@ class Snapshots(Timeline):
         own = states[states.snapshot == code]
         if not len(own) or len(self.notes["marker_sent"]) > MAX_PICTURED_MARKERS:
             return None
-        first, starts = self.end_of_state(own.at), self.execution.program_order.starts
+        first = self.end_of_state(own.at)
+        starts = self.execution.program_order.starts
         cut = {self.names[p]: int(at - starts[p]) for p, at in zip(own.sender, first, strict=True)}
         markers = [self.event(at) for at in self.notes["marker_sent"].at]  # They are not part of any state.
         return {"picture": "cut", "cut": cut, "snapshot": facts["snapshot"], "markers": markers}
@@ -215,7 +224,8 @@ class Snapshots(Timeline):
 
     def sizes(self, at: Int64) -> Int64:
         """How many messages each recorded channel state lists; -1 if that is not recorded."""
-        column, rows = self.trace.lists("snapshot.messages"), self.rows[at]
+        column = self.trace.lists("snapshot.messages")
+        rows = self.rows[at]
         if column is None:
             return np.full(len(at), -1)
         return np.where(column.present[rows], column.offsets[rows + 1] - column.offsets[rows], -1)
@@ -227,7 +237,8 @@ class Snapshots(Timeline):
         An event of another name belongs to it if it names a snapshot, unless the computation's messages do that too.
         """
         named = self.named(*(name for name in self.trace.names if name.startswith("snapshot.")))
-        tagged, messages = self.present("snapshot.id"), self.kind(Kind.SEND, Kind.RECEIVE) & ~named
+        tagged = self.present("snapshot.id")
+        messages = self.kind(Kind.SEND, Kind.RECEIVE) & ~named
         computes = messages & (~tagged | self.present("snapshot.item") | self.present("snapshot.color"))
         name = self.texts("name")
         of_computation = messages & isin(name, name[computes & (name >= 0)]) if computes.any() else messages
@@ -243,7 +254,8 @@ class Snapshots(Timeline):
     @cached_property
     def _split_messages(self) -> tuple[Messages, Messages]:
         """The markers, and the messages of the computation. Each lists receipts in order, then unreceived sends."""
-        matched, unreceived = self.execution.messages, self.kind(Kind.SEND)
+        matched = self.execution.messages
+        unreceived = self.kind(Kind.SEND)
         receipts = np.flatnonzero(self.kind(Kind.RECEIVE))
         sends = matched.send_of[self.rows[receipts]]
         sends[isin(self.rows[receipts], matched.uncertain)] = -1
@@ -251,11 +263,13 @@ class Snapshots(Timeline):
         if matched.origin is Origin.MATCHED:  # A marker matched with another message shows a gap.
             channel = self.process[sent] * len(self.names) + self.process[receipts]
             wrong = isin(channel, channel[self.own[sent] != self.own[receipts]])
-            sends, sent = np.where(wrong, -1, sends), np.where(wrong, receipts, sent)
+            sends = np.where(wrong, -1, sends)
+            sent = np.where(wrong, receipts, sent)
         again = isin(self.rows[receipts], matched.repeated)
         unreceived[sent] = False
         others = np.flatnonzero(unreceived)
-        at, end = np.append(sent, others), np.append(receipts, others)
+        at = np.append(sent, others)
+        end = np.append(receipts, others)
         every = Messages(
             at, np.append(receipts, np.full(len(others), UNRECORDED)),
             np.append(self.peer[receipts], self.process[others]), np.append(self.process[receipts], self.peer[others]),
@@ -291,9 +305,11 @@ class Snapshots(Timeline):
 
     def _next_step(self, at: Int64) -> Int64:
         """The process's next send or receipt in the computation; `UNRECORDED` if there is none."""
-        steps, end = np.zeros(len(self.rows) + 1, np.bool_), len(self.rows)
+        steps = np.zeros(len(self.rows) + 1, np.bool_)
+        end = len(self.rows)
         steps[self.computation.at] = steps[np.minimum(self.computation.received, end)] = True
-        positions, process = np.append(np.flatnonzero(steps[:end]), end), np.append(self.process, -1)
+        positions = np.append(np.flatnonzero(steps[:end]), end)
+        process = np.append(self.process, -1)
         following = positions[np.searchsorted(positions, np.minimum(at, end))]
         return np.where((following < end) & (process[following] == process[np.minimum(at, end)]), following, UNRECORDED)
 
@@ -348,7 +364,8 @@ class Snapshots(Timeline):
     @cached_property
     def ended(self) -> bool:
         """Whether the run was quiescent at its end with no message in flight, so that nothing more would come."""
-        under_way, member = self.positions[self.execution.messages.undelivered], np.append(self.members, True)
+        under_way = self.positions[self.execution.messages.undelivered]
+        member = np.append(self.members, True)
         moves = bool((member[self.process[under_way]] & member[self.peer[under_way]]).any())
         return bool(self.trace.run.quiescent) and self.gaps.marked_complete and not moves
 
@@ -372,8 +389,10 @@ class Snapshots(Timeline):
     @cached_property
     def lost(self) -> Int64:
         """The messages that were evidently never received, because their receivers record others of that name."""
-        sent, names = self.computation, self.texts("name")
-        number, received = np.flatnonzero(sent.received == UNRECORDED), sent.received < UNRECORDED
+        sent = self.computation
+        names = self.texts("name")
+        number = np.flatnonzero(sent.received == UNRECORDED)
+        received = sent.received < UNRECORDED
         sort = sent.receiver * (names.max(initial=0) + 2) + names[sent.at]
         evident = isin(sort[number], sort[received]) & ~isin(sent.receiver[number], sent.receiver[sent.stray])
         evident |= np.append(self.among(self.gaps.declared_all), False)[sent.receiver[number]]
@@ -391,7 +410,8 @@ class Snapshots(Timeline):
 
     def whole(self, c: Channels) -> Bool:
         """The channels whose senders record their sends and whose receivers record their receipts."""
-        sent, under_way = self.computation, self.computation.received == UNRECORDED
+        sent = self.computation
+        under_way = self.computation.received == UNRECORDED
         received = ~under_way
         under_way[self.lost] = False
         sends = isin(c.sender, sent.sender[~sent.stray]) & ~isin(c.sender, sent.sender[sent.stray])

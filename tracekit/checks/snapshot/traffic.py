@@ -77,18 +77,23 @@ class Traffic:
     """An index of messages by channel, in the order sent. `processes` and `events` are the counts of each."""
 
     def __init__(self, messages: Messages, processes: int, events: int) -> None:
-        self._processes, self._width = processes, events + 2
+        self._processes = processes
+        self._width = events + 2
         known = np.flatnonzero(~messages.stray)
         keys = self._keys(messages, messages.at)[known]
         order = order_by(keys)
-        self._numbers, self._sent = known[order], keys[order]
-        self._received, channel = messages.received[self._numbers], self._sent - self._sent % self._width
+        self._numbers = known[order]
+        self._sent = keys[order]
+        self._received = messages.received[self._numbers]
+        channel = self._sent - self._sent % self._width
         # The latest receipt so far on each channel, and the earliest from here on. Both are non-decreasing.
-        latest, earliest = np.where(self._received < UNRECORDED, self._received, 0), np.minimum(self._received, events)
+        latest = np.where(self._received < UNRECORDED, self._received, 0)
+        earliest = np.minimum(self._received, events)
         for a, b in pairwise(np.flatnonzero(np.diff(channel, prepend=-1, append=-1)).tolist()):
             latest[a:b] = np.maximum.accumulate(latest[a:b])
             earliest[a:b] = np.minimum.accumulate(earliest[a:b][::-1])[::-1]
-        self._latest, self._earliest = channel + latest, channel + earliest
+        self._latest = channel + latest
+        self._earliest = channel + earliest
 
     def _keys(self, of: Messages | Notes, position: Int64 | int) -> Int64:
         """One key for a channel and a position, which sorts by both."""

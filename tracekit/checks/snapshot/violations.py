@@ -62,7 +62,8 @@ def forbid(
         missing = ~isin(np.arange(len(c)), channel[received])
         unseen = isin(np.arange(len(c)), channel) & missing & ~isin(np.arange(len(c)), channel[isin(message, s.lost)])
         if unseen.any():
-            doubt, why = doubt | unseen, Statement(Why.EVENTS_MISSING, "a receipt that was not recorded may explain it")
+            doubt = doubt | unseen
+            why = Statement(Why.EVENTS_MISSING, "a receipt that was not recorded may explain it")
     if absent:
         missing = c.columns[absent] == UNRECORDED
         why = Statement(Why.EVENTS_MISSING, f"a {EVENTS[absent].name} that was not recorded may explain it")
@@ -100,7 +101,9 @@ def describe_violation(
 
     missing: see `Timeline.violation`. It has the same placeholders as the sentence.
     """
-    snapshot, p, q = snapshot_name(s, of.snapshot[0]), s.names[of.sender[0]], s.names[of.receiver[0]]
+    snapshot = snapshot_name(s, of.snapshot[0])
+    p = s.names[of.sender[0]]
+    q = s.names[of.receiver[0]]
     facts: dict[str, Any] = {"snapshot": snapshot}
     if subject == "channel":
         facts |= {"sender": p, "receiver": q}

@@ -55,7 +55,9 @@ def show_rates(history: History, say: Callable[[str], None]) -> Iterator[None]:
     def tick(show: Callable[[str], None], every: float) -> None:
         ok = errors = 0
         while not stop.wait(every):
-            before, ok, errors = (ok, errors), history.outcomes["ok"], history.errors.copy().total()
+            before = (ok, errors)
+            ok = history.outcomes["ok"]
+            errors = history.errors.copy().total()
             if history.outcomes:
                 rates = f"{(ok - before[0]) / every:,.0f} ok/s, {(errors - before[1]) / every:,.0f} errors/s"
                 show(f"{tally(history.outcomes)}; now {rates}")
@@ -72,7 +74,9 @@ def show_rates(history: History, say: Callable[[str], None]) -> Iterator[None]:
 
 def run_analyze(arguments: Sequence[str]) -> int:
     """Runs ``tracekit analyze``; returns its exit code."""
-    original, sys.argv = sys.argv, ["tracekit", "analyze", *arguments]  # results quote the command that repeats them
+    # results quote the command that repeats them
+    original = sys.argv
+    sys.argv = ["tracekit", "analyze", *arguments]
     try:
         with analyze.command.make_context("analyze", list(arguments), click.get_current_context().find_root()) as ctx:
             return int(analyze.command.invoke(ctx))

@@ -47,7 +47,8 @@ class Order:
 
     def _compare(self, a: Any, b: Any) -> tuple[Bool, Bool, Bool]:
         with self._lock:
-            first, second = self._rows(a), self._rows(b)
+            first = self._rows(a)
+            second = self._rows(b)
             absent = (first < 0) | (second < 0)
             if absent.all():
                 return absent, absent, absent

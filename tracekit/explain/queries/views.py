@@ -27,7 +27,8 @@ VIOLATION = pa.schema(
 
 def events(execution: Execution) -> pa.Table:
     """The trace's own columns, after the name of each event."""
-    trace, taken = execution.trace, {"event"}
+    trace = execution.trace
+    taken = {"event"}
     table = to_table(trace)
     columns = {"event": _names(trace, np.arange(len(trace)))}
     for name, column in zip(table.column_names, table.columns, strict=True):
@@ -40,7 +41,8 @@ def events(execution: Execution) -> pa.Table:
 
 def messages(execution: Execution) -> pa.Table:
     """A row for each delivery, and for each send or receive whose other end is not recorded."""
-    trace, edges = execution.trace, execution.happens_before.edges()
+    trace = execution.trace
+    edges = execution.happens_before.edges()
     lost = difference(np.flatnonzero(trace.is_kind(Kind.SEND)), edges.sources)
     orphans = difference(np.flatnonzero(trace.is_kind(Kind.RECEIVE)), edges.targets)
     send = np.concatenate([edges.sources, lost, np.full(len(orphans), -1)])
@@ -62,7 +64,8 @@ def messages(execution: Execution) -> pa.Table:
 
 def operations(execution: Execution) -> pa.Table:
     """A row for each call of a client."""
-    trace, found = execution.trace, execution.operations
+    trace = execution.trace
+    found = execution.operations
     argument, answer = (_texts(column, len(found)) for column in (found.invoked, found.returned))
     columns = {
         "client": _processes(trace, found.row),
@@ -85,7 +88,8 @@ def transactions(execution: Execution) -> pa.Table:
     if not transactional(execution):
         return table.slice(0, 0).append_column("steps", pa.array([], pa.list_(STEP)))
     found = Transactions(execution)
-    steps, order = found.steps, order_by(found.steps.txn)
+    steps = found.steps
+    order = order_by(found.steps.txn)
     functions = pa.array([f.name.lower() for f in F if f is not F.UNKNOWN])
     fields = ((functions, steps.f), (found.keys.recorded, steps.key), (found.values.recorded, steps.value))
     members = pa.StructArray.from_arrays([_take(texts, codes[order]) for texts, codes in fields], fields=list(STEP))
@@ -97,7 +101,8 @@ def violations(result: RunResult) -> pa.Table:
     """A row for each of `Result.violations`."""
     rows = []
     for found in result.violations:
-        names, check = [event.event for event in found.events], result[found.check]
+        names = [event.event for event in found.events]
+        check = result[found.check]
         total = check.violations_total or len(check.violations)
         row = (found.check, found.anomaly, found.summary, names[-1] if names else None, names, total, found.argument)
         rows.append(dict(zip(VIOLATION.names, row, strict=True)))

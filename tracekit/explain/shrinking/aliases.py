@@ -39,7 +39,8 @@ class Aliases:
     """
 
     def __init__(self, processes: dict[str, str], strings: Strings) -> None:
-        self.processes, self.strings = processes, strings
+        self.processes = processes
+        self.strings = strings
         self._keys: set[str] = set()
         self._texts: dict[str, str] = {}
         self._numbers: dict[int | float, int] = {}
@@ -92,7 +93,8 @@ class Aliases:
 
     def settle(self) -> None:
         """Chooses the replacements of everything that has been noted."""
-        below, above = sorted(n for n in self._numbers if n < 0), sorted(n for n in self._numbers if n > 0)
+        below = sorted(n for n in self._numbers if n < 0)
+        above = sorted(n for n in self._numbers if n > 0)
         self._numbers = {n: at - len(below) for at, n in enumerate(below)} | {n: at for at, n in enumerate(above, 2)}
         texts = sorted(self._texts)
         if self.strings is Strings.PREFIXES:
@@ -100,12 +102,14 @@ class Aliases:
         elif self.strings is Strings.ORDER:
             self._texts = _numbered("s", texts)
         else:
-            keys, others = [text for text in texts if text in self._keys], [t for t in texts if t not in self._keys]
+            keys = [text for text in texts if text in self._keys]
+            others = [t for t in texts if t not in self._keys]
             self._texts = _numbered("k", keys) | _numbered("v", others)
         # Dividing by the common divisor discards the unit. The factor keeps amounts without one from staying the same.
         divisor = math.gcd(*self._amounts) or 1
         factor = 2 + hashlib.sha256(json_text(sorted(self._amounts)).encode()).digest()[0] % 8
-        self._scale, self._is_settled = (divisor, factor + (factor == divisor)), True
+        self._scale = (divisor, factor + (factor == divisor))
+        self._is_settled = True
 
     @property
     def has_amounts(self) -> bool:
@@ -123,7 +127,8 @@ def _by_prefix(texts: list[str]) -> dict[str, str]:
     atoms: dict[str, None] = {}
     pieces: dict[str, list[str]] = {}
     for text in sorted(texts, key=len):
-        rest, pieces[text] = text, []
+        rest = text
+        pieces[text] = []
         while rest:
             piece = max((atom for atom in atoms if rest.startswith(atom)), key=len, default=None)
             if piece is None:  # It ends where a known string begins.

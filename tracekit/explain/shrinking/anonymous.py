@@ -119,7 +119,9 @@ class _Rewriter:
     """Applies `Aliases` to everything in an excerpt."""
 
     def __init__(self, trace: Trace, target: Target, strings: Strings, readings: Replacements) -> None:
-        self.trace, self.target, self.fields = trace, target, {**FIELD, **domain_fields()}
+        self.trace = trace
+        self.target = target
+        self.fields = {**FIELD, **domain_fields()}
         servers = [target.violation.cause.server] if target.violation.cause else []
         others = [*_strings(trace.get("replica.server")), *_strings(trace.get("peer")), *servers]
         names = {*trace.processes, *others} - {NEMESIS, ""}
@@ -136,7 +138,8 @@ class _Rewriter:
         self.readings = readings
 
     def rewrite(self) -> tuple[Target, Trace]:
-        trace, mark = self.trace, self.target.mark
+        trace = self.trace
+        mark = self.target.mark
         columns = {
             self._column_name(name): self._column(name, column)
             for name, column in trace.columns.items()
@@ -159,7 +162,8 @@ class _Rewriter:
         cause = self.target.violation.cause
         if cause is None:
             return None
-        server, execution = self.aliases.name(cause.server), Execution(anonymous)
+        server = self.aliases.name(cause.server)
+        execution = Execution(anonymous)
         own = {step.event: step for step in violation.events}
         rows = [row for step in cause.events if (row := anonymous.find(self.event(step.event))) is not None]
         steps = tuple(own.get(step.event, step) for step in execution.witness(rows))
@@ -214,7 +218,8 @@ class _Rewriter:
         return lambda number: number
 
     def _string(self, name: str, text: str) -> str:
-        aliases, field = self.aliases, self.fields.get(name)
+        aliases = self.aliases
+        field = self.fields.get(name)
         if name == "f":
             return self._call(text)
         if name == "name":
@@ -257,7 +262,8 @@ class _Rewriter:
         }
 
     def _run(self) -> Run:
-        run, name = self.trace.run, self.aliases.name
+        run = self.trace.run
+        name = self.aliases.name
         clocks = {
             name(process): self.aliases.label("clock", clock)
             if isinstance(clock, str)

@@ -113,7 +113,8 @@ def excerpt_of(execution: Execution, settings: Settings, anonymize: bool, progre
     """Does what `tracekit.shrink` does, for a run that has been read."""
     progress = progress or (lambda what, done, total: None)
     violation = _first_violation(check_whole(execution, settings, progress), execution, settings.check)
-    target, trace = _target(execution, violation), _plain(execution, violation)
+    target = _target(execution, violation)
+    trace = _plain(execution, violation)
     if anonymize and target.mark.needs:
         raise TracekitError(
             "TK351", "the excerpt cannot be anonymized", at="--anonymize",
@@ -159,7 +160,9 @@ def _first_violation(result: RunResult, execution: Execution, patterns: Sequence
 
 
 def _target(execution: Execution, violation: Violation) -> Target:
-    trace, options, earlier = execution.trace, execution.options, mark_of(execution.trace)
+    trace = execution.trace
+    options = execution.options
+    earlier = mark_of(execution.trace)
     monitors = options.monitors if violation.check.startswith("monitor.") else ()
     model = options.model if violation.check.startswith(FAMILIES) and not _is_builtin(options.model) else None
     code = [("--monitor", one) for one in monitors] + [("--model", one) for one in filter(None, [model])]
@@ -187,7 +190,8 @@ def _is_builtin(model: object) -> bool:
 
 def _plain(execution: Execution, violation: Violation) -> Trace:
     """The run as a file holds it. It declares what a few events would not show: its model and broken assumptions."""
-    trace, asked = execution.trace, execution.options.model
+    trace = execution.trace
+    asked = execution.options.model
     model = asked if isinstance(asked, str) and _is_builtin(asked) else trace.run.model
     choice = execution.derive(history_of).choice if model is None and not asked and "f" in trace else None
     broken = (violation.broken_assumption,) if violation.broken_assumption else ()
@@ -202,7 +206,8 @@ def _plain(execution: Execution, violation: Violation) -> Trace:
 
 def _minimize(searches: list[Search], execution: Execution) -> tuple[Search, bool]:
     """Runs the first search in which a guess shows the violation, or else all the events do. See `Search.run`."""
-    check, budget = searches[0].target.mark.check, searches[0].budget
+    check = searches[0].target.mark.check
+    budget = searches[0].budget
     with suppress(OutOfBudgetError):
         guessing = (search for search in searches if search.guess(guesses(execution, check, search.pinned)))
         search = next(chain(guessing, filter(Search.is_shown_by_all, searches)), None)
@@ -244,7 +249,8 @@ def _variants(target: Target, trace: Trace, execution: Execution) -> Iterator[tu
 
 def _with_initial_value(execution: Execution) -> str | None:
     """The model with the value that all registers had at first, so that no value without its write is taken for it."""
-    choice, versions = execution.derive(history_of).choice or parse_model("rw-register"), execution.derive(Versions)
+    choice = execution.derive(history_of).choice or parse_model("rw-register")
+    versions = execution.derive(Versions)
     values = [value for value in unique(versions.initial.values).tolist() if value != NIL]
     if choice.model.name != "rw-register" or choice.initial is not None or len(values) > 1:
         return None
@@ -253,7 +259,8 @@ def _with_initial_value(execution: Execution) -> str | None:
 
 def _tidy(search: Search, original: Trace) -> tuple[Target, Trace]:
     """Restores clocks and drops what is unused, as far as the violation stays, and finds out whether it is proven."""
-    target, trace = search.target, select(search.trace, np.ones(len(search.trace), np.bool_))
+    target = search.target
+    trace = select(search.trace, np.ones(len(search.trace), np.bool_))
     if len(trace) > MAX_TIDIED:
         return target, trace
     if trace.columns.keys() != original.columns.keys():

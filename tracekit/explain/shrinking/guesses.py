@@ -30,7 +30,8 @@ def guesses(execution: Execution, check: str, pinned: Bool) -> Iterator[Bool]:
         yield from sources
         base = sources[0]
     else:
-        base, related = pinned, _about_same_objects(execution, pinned)
+        base = pinned
+        related = _about_same_objects(execution, pinned)
     if not related.all():
         yield from (base | near for near in _surroundings(pinned, related))
         yield base | related
@@ -40,11 +41,13 @@ def guesses(execution: Execution, check: str, pinned: Bool) -> Iterator[Bool]:
 def _surroundings(pinned: Bool, among: Bool) -> Iterator[Bool]:
     """Those of some events that are near a pinned one, for a radius that doubles."""
     rows = np.flatnonzero(among | pinned)
-    marks, positions = np.flatnonzero(pinned[rows]), np.arange(len(rows))
+    marks = np.flatnonzero(pinned[rows])
+    positions = np.arange(len(rows))
     following = np.searchsorted(marks, positions)
     bounded = np.concatenate([[-2 * len(rows)], marks, [3 * len(rows)]])
     distance = np.minimum(positions - bounded[following], bounded[following + 1] - positions)
-    radius, most = FIRST_RADIUS, min(len(rows) - 1, MAX_SHARE * len(pinned))
+    radius = FIRST_RADIUS
+    most = min(len(rows) - 1, MAX_SHARE * len(pinned))
     while len(marks) and np.count_nonzero(near := distance <= radius) <= most:
         kept = np.zeros(len(pinned), np.bool_)
         kept[rows[near]] = True
@@ -56,7 +59,8 @@ def _about_same_objects(execution: Execution, pinned: Bool) -> Bool:
     """The events that name no other object than a pinned event does."""
     related = np.ones(len(pinned), np.bool_)
     for column in filter(None, map(execution.trace.get, SUBJECTS)):
-        present, values = column.present, column.values.astype(np.int64)
+        present = column.present
+        values = column.values.astype(np.int64)
         if (pinned & present).any():
             related &= ~present | isin(values, values[pinned & present])
     return related
@@ -64,8 +68,11 @@ def _about_same_objects(execution: Execution, pinned: Bool) -> Bool:
 
 def _sources_and_related(execution: Execution, pinned: Bool) -> tuple[list[Bool], Bool]:
     """Ever more transactions whose writes the pinned ones may have read, and all that touch one of their keys."""
-    versions, rows = execution.derive(Versions), execution.operations.row
-    steps, reads, own = versions.txns.steps, versions.reads, np.flatnonzero(pinned[rows])
+    versions = execution.derive(Versions)
+    rows = execution.operations.row
+    steps = versions.txns.steps
+    reads = versions.reads
+    own = np.flatnonzero(pinned[rows])
 
     def events_of(*txns: np.ndarray) -> Bool:
         return isin(np.arange(len(pinned)), rows[isin(np.arange(len(rows)), np.concatenate(txns))])

@@ -48,7 +48,9 @@ class Search:
         cls, target: Target, trace: Trace, budget: Budget, progress: Progress, execution: Execution, pinned: list[int]
     ) -> Search:
         """Starts with all events. execution: that of the original, which has the same rows as the trace."""
-        call, operations, send_of = np.arange(len(trace)), execution.operations, execution.messages.send_of
+        call = np.arange(len(trace))
+        operations = execution.operations
+        send_of = execution.messages.send_of
         paired = (operations.invoke >= 0) & (operations.completion >= 0)
         call[operations.completion[paired]] = operations.invoke[paired]
         unit = np.where(send_of >= 0, send_of, call)
@@ -85,8 +87,11 @@ class Search:
         fewer = select(self.trace, kept)
         if not self.target.is_in(fewer, self.budget):
             return False
-        self.trace, self.rows = fewer, self.rows[kept]
-        self.call, self.unit, self.pinned = self.call[kept], self.unit[kept], self.pinned[kept]
+        self.trace = fewer
+        self.rows = self.rows[kept]
+        self.call = self.call[kept]
+        self.unit = self.unit[kept]
+        self.pinned = self.pinned[kept]
         return True
 
     def _announce(self, share: float) -> None:
@@ -104,7 +109,8 @@ class Search:
         if self.pinned.any():
             self._attempt(self._whole_units(np.arange(len(self.trace)) <= np.flatnonzero(self.pinned)[-1]))
         for codes_of in (_sorts, lambda trace: trace.process.astype(np.int64)):
-            codes, left = codes_of(self.trace), np.ones(len(self.trace), np.bool_)
+            codes = codes_of(self.trace)
+            left = np.ones(len(self.trace), np.bool_)
             distinct, group = factorize(codes)
             for code in order_by(-np.bincount(group, minlength=len(distinct)))[:MAX_GROUPS].tolist():
                 kept = ~isin(self.unit, self.unit[group[left] == code]) | self._whole_units(self.pinned)
@@ -122,7 +128,8 @@ class Search:
 
     def _drop_runs_of(self, size: int) -> bool:
         """Tries to remove each run of that many units, from the end. Returns whether any was removed."""
-        units, before = self._free_units(), len(self.trace)
+        units = self._free_units()
+        before = len(self.trace)
         for end in range(len(units), 0, -size):
             self._attempt(~isin(self.unit, units[max(end - size, 0) : end]))
         return len(self.trace) < before

@@ -20,8 +20,9 @@ from tracekit.trace.excerpt import Mark
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 
-SETUP_STEPS, STEPS_PER_EVENT = 250_000, 30
-"""The budget steps for one analysis of a candidate, and for each event or micro-operation, without its searches."""
+# The budget steps for one analysis of a candidate, and for each event or micro-operation, without its searches.
+SETUP_STEPS = 250_000
+STEPS_PER_EVENT = 30
 
 SEARCH_S = 3.0
 """The budget of each search within that analysis. It grows with the number of events."""
@@ -122,6 +123,7 @@ def _compact(column: AnyColumn) -> AnyColumn:
 def _compact_strings(column: Column) -> Column:
     if column.texts is None:
         return column
-    present, codes = column.present, np.full(len(column), -1, np.int32)
+    present = column.present
+    codes = np.full(len(column), -1, np.int32)
     used, codes[present] = factorize(column.values[present].astype(np.int64))
     return Column(codes, column.valid, column.texts.take(used))

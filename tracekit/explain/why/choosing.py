@@ -44,7 +44,8 @@ def explain(
     thorough: use the whole budget, run the models that `result` has not decided, and look for a violation at an
         operation that `result` does not list. It is meant for a few events.
     """
-    rows, operations = list(rows), execution.operations
+    rows = list(rows)
+    operations = execution.operations
     operation_of = np.full(len(execution.trace) + 1, -1)
     operation_of[operations.invoke] = operation_of[operations.completion] = np.arange(len(operations))
     explainer = _Explainer(execution, result, thorough)
@@ -54,7 +55,8 @@ def explain(
 
 class _Explainer:
     def __init__(self, execution: Execution, result: RunResult, thorough: bool) -> None:
-        self.execution, self.thorough = execution, thorough
+        self.execution = execution
+        self.thorough = thorough
         self.checks = {check.check: check for check in result.checks}
         self.violated = [check for check in result.required if check.verdict is Verdict.VIOLATED]
         self.findings: dict[str, Violation] = {}
@@ -153,7 +155,8 @@ class _Explainer:
             subhistories.actions.malformed
         ):
             return None
-        a, key = subhistories.actions, int(subhistories.history.keys[0][operation])
+        a = subhistories.actions
+        key = int(subhistories.history.keys[0][operation])
         kept = (subhistories.key == key) & ((a.effect != ANY) | (a.operation == operation))
         judgement = readings.judge_all_readings(select_entries(subhistories, kept), self.budget)
         broken = judgement.found.broken.get(key)
@@ -163,10 +166,13 @@ class _Explainer:
         return replace(violation, check=ladder.LINEARIZABLE)
 
     def _by_linearization(self, operations: list[int]) -> Iterator[tuple[int, Explanation]]:
-        subhistories, check = self.execution.derive(timed_subhistories), self.checks[ladder.LINEARIZABLE]
+        subhistories = self.execution.derive(timed_subhistories)
+        check = self.checks[ladder.LINEARIZABLE]
         if subhistories is None or (not check and subhistories.history.execution is not self.execution):
             return
-        key_of, end, until = subhistories.history.keys[0], subhistories.history.operations.end, dict[int, int]()
+        key_of = subhistories.history.keys[0]
+        end = subhistories.history.operations.end
+        until: dict[int, int] = {}
         for operation in operations:
             key = int(key_of[operation])
             until[key] = max(until.get(key, -NEVER), int(end[operation]))
@@ -175,7 +181,8 @@ class _Explainer:
             linearization = linearizations.get(int(key_of[operation]))
             if linearization is None:
                 continue
-            position, name = linearization.position(operation), self.phrases.history.object_name(operation)
+            position = linearization.position(operation)
+            name = self.phrases.history.object_name(operation)
             if linearization.is_prefix and (position is None or linearization.part.actions.end[position] == NEVER):
                 continue
             sentences, order = explain_position(self.phrases, linearization, operation)

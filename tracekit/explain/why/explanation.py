@@ -54,7 +54,8 @@ class Phrases:
 
     def place(self, operation: int, completed: bool = False) -> str:
         """Where to find an operation: ``api.log:19``, or else the event's name."""
-        trace, row = self.history.execution.trace, self.history.row(operation, completed)
+        trace = self.history.execution.trace
+        row = self.history.row(operation, completed)
         return trace.source(row) or trace.event(row)
 
     def noun(self, operation: int) -> str:
@@ -63,7 +64,8 @@ class Phrases:
 
     def name(self, operation: int) -> str:
         """A noun phrase, such as ``c1's write of 3 (api.log:19)``."""
-        history, value = self.history, ""
+        history = self.history
+        value = ""
         if not self.transactions:
             plain = history.call(operation) != "cas"
             value = history.value(operation) if plain else history.given(operation)
@@ -72,7 +74,8 @@ class Phrases:
 
     def step(self, operation: int, remark: str = "") -> WitnessEvent:
         """An operation as one line of an order."""
-        history, row = self.history, self.history.row(operation)
+        history = self.history
+        row = self.history.row(operation)
         text = (remark or "runs a transaction") if self.transactions else history.does(operation)
         outcome = history.operations.outcome[operation]
         if outcome == Outcome.FAIL and self.noun(operation) == "cas" and not history.choice_or_default.fail_asserts:
@@ -98,7 +101,9 @@ class Phrases:
 
     def timing(self, one: int, other: int) -> Timing:
         """How the first operation lies to the second by the recorded times. An open one never finishes."""
-        operations, start, end = self.history.operations, self.history.operations.start, self.history.operations.end
+        operations = self.history.operations
+        start = self.history.operations.start
+        end = self.history.operations.end
         untimed = operations.real_time.column is None and self.history.execution.derive(from_several_logs)
         if self.history.skew is None or untimed or operations.doubtful[one] or operations.doubtful[other]:
             return Timing.UNKNOWN
@@ -111,7 +116,9 @@ class Phrases:
 
     def compare(self, one: int, other: int, other_name: str) -> str:
         """A verb phrase about the first operation, such as ``overlapped the read``. It is empty if that is unknown."""
-        operations, skew, timing = self.history.operations, self.history.skew, self.timing(one, other)
+        operations = self.history.operations
+        skew = self.history.skew
+        timing = self.timing(one, other)
         if timing is Timing.UNKNOWN:
             return ""
         if timing is Timing.OVERLAPS:

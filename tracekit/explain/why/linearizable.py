@@ -35,7 +35,8 @@ def explain_position(
 
 
 def _why_absent(phrases: Phrases, operation: int) -> str:
-    noun, outcome = phrases.noun(operation), phrases.history.operations.outcome[operation]
+    noun = phrases.noun(operation)
+    outcome = phrases.history.operations.outcome[operation]
     if outcome == Outcome.INFO:
         unanswered = phrases.unanswered(operation)
         return (
@@ -57,7 +58,8 @@ class _Story:
     mentioned: set[int] = field(default_factory=set)
 
     def __post_init__(self) -> None:
-        self.actions, self.history = self.linearization.part.actions, self.phrases.history
+        self.actions = self.linearization.part.actions
+        self.history = self.phrases.history
         self.operation = self._operation(self.position)
         self.this = f"the {self.phrases.noun(self.operation)}"
         self.object = self.history.object_name(self.operation)
@@ -94,7 +96,8 @@ class _Story:
 
     def _state(self, position: int) -> str:
         """The state before a position. It is empty where the model keeps only a part of the state."""
-        values, code = self.actions.values, int(self.linearization.states[position])
+        values = self.actions.values
+        code = int(self.linearization.states[position])
         choice = self.linearization.part.history.choice_or_default
         if isinstance(values, Values):
             return "" if code in values.unseen else shorten(values.text(code), MAX_STATE)
@@ -105,7 +108,8 @@ class _Story:
 
     def _updates_around(self, position: int) -> tuple[list[int], list[int]]:
         """The nearest updates of other operations before and after a position, nearest first."""
-        updates, own = self.linearization.updates, self._operation(position)
+        updates = self.linearization.updates
+        own = self._operation(position)
         at = int(np.searchsorted(updates, position))
         sides = updates[max(at - NEARBY, 0) : at][::-1], updates[at : at + NEARBY + 1]
         before, after = (side[self.actions.operation[side] != own].tolist() for side in sides)
@@ -130,7 +134,8 @@ class _Story:
 
     def _source(self, before: list[int]) -> int | None:
         """The update that the response reflects: a register's last one, or the only insertion of an element."""
-        a, position = self.actions, self.position
+        a = self.actions
+        position = self.position
         if a.calls is None:
             looks = a.equals[position] != ANY or a.differs[position] != ANY
             return before[0] if before and looks else None
@@ -166,7 +171,8 @@ class _Story:
 
     def _reordered(self, positions: list[int], anchor: int, anchor_name: str, side: str) -> Iterator[str]:
         """Says why some updates may lie on one side of an operation, unless real time forces them to."""
-        forced, told = Timing.BEFORE if side == "before" else Timing.AFTER, 0
+        forced = Timing.BEFORE if side == "before" else Timing.AFTER
+        told = 0
         for position in positions:
             operation = self._operation(position)
             if told == MAX_MENTIONED or self.phrases.timing(operation, anchor) is forced:
@@ -183,7 +189,8 @@ class _Story:
         a = self.actions
         if a.calls is not None or a.effect[self.position] == ANY:
             return
-        first, last = self.position + 1, after[0] + 1 if after else len(a.equals)
+        first = self.position + 1
+        last = after[0] + 1 if after else len(a.equals)
         readers = first + np.flatnonzero(a.equals[first:last] != ANY)
         if len(readers):
             more = f" and by {count(len(readers) - 1, 'other operation')}" if len(readers) > 1 else ""

@@ -81,7 +81,8 @@ def linearize(subhistories: Subhistories, until: Mapping[int, int], budget: Budg
     """
     keys = _affordable(subhistories, isin(np.arange(len(subhistories)), list(until)), budget)
     judgement = readings.judge_all_readings(replace(of_keys(subhistories, keys), with_orders=True), budget)
-    findings, linearizations = judgement.found, {}
+    findings = judgement.found
+    linearizations = {}
     for reading in (judgement.subhistories, *(other for other, _ in judgement.others)):
         for key, part in each_key(reading):
             if judgement.at(key) is not reading or key in findings.undecided or not keys[key]:
@@ -140,7 +141,8 @@ def _find(part: Subhistories, known: Int64 | None, is_prefix: bool, budget: Budg
 
 def _entries(part: Subhistories, operations: Int64) -> Int64 | None:
     """The entries for an order of operations. A drain has several, which are taken in turn."""
-    of, by_operation = part.actions.operation, order_by(operations)
+    of = part.actions.operation
+    by_operation = order_by(operations)
     ascending = operations[by_operation]
     entries = np.searchsorted(of, ascending) + np.arange(len(ascending)) - np.searchsorted(ascending, ascending)
     if (entries >= len(of)).any() or (of[entries] != ascending).any():
@@ -152,7 +154,8 @@ def _entries(part: Subhistories, operations: Int64) -> Int64 | None:
 
 def _keeps_order(ordered: Subhistories, order: Int64) -> bool:
     """Whether an order has every completed operation, and respects real time and program order."""
-    a, before = ordered.actions, previous(ordered)[order]
+    a = ordered.actions
+    before = previous(ordered)[order]
     position = np.full(len(a.end), -1)
     position[order] = np.arange(len(order))
     return bool(
@@ -164,7 +167,8 @@ def _keeps_order(ordered: Subhistories, order: Int64) -> bool:
 
 def _replay(part: Subhistories, budget: Budget) -> Int64 | None:
     """The states that the model goes through, or None if it refuses an operation."""
-    a, initial = part.actions, int(part.initial[0])
+    a = part.actions
+    initial = int(part.initial[0])
     if a.calls is None and part.history.choice_or_default.initial == "any" and len(a.equals):
         early = a.equals[: 1 + int(np.argmax(np.append(a.effect != ANY, True)))]
         initial = int(np.append(early[early != ANY], initial)[0])
@@ -185,7 +189,8 @@ def _replay(part: Subhistories, budget: Budget) -> Int64 | None:
 
 def _follow_steps(part: Subhistories, initial: int, budget: Budget) -> Int64 | None:
     """One path through the states of a model that may allow several after a call."""
-    a, layers = part.actions, [{initial: initial}]
+    a = part.actions
+    layers = [{initial: initial}]
     for effect, argument in zip(a.effect.tolist(), a.argument.tolist(), strict=True):
         if effect == COMPUTED or a.calls is not None:
             layer = {after: state for state in layers[-1] for after in a.values.successors(state, argument)}

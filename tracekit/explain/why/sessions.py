@@ -45,8 +45,10 @@ class SessionCertificate:
     """The certificate of one check of sessions, in terms of the entries of `Sessions`."""
 
     def __init__(self, execution: Execution, result: CheckResult) -> None:
-        self.history, self.check = execution.derive(session_history), result.check
-        self.sessions, self.phrases = self.history.sessions, Phrases(self.history)
+        self.history = execution.derive(session_history)
+        self.check = result.check
+        self.sessions = self.history.sessions
+        self.phrases = Phrases(self.history)
         self.certificate: dict[str, Any] = result.certificate or {}
         self._positions: dict[str | None, dict[int, int]] = {}
         self._by_operation = order_by(self.sessions.operation)
@@ -58,7 +60,8 @@ class SessionCertificate:
         read = next((entry for entry in self._by_operation[low:high].tolist() if not self.sessions.write[entry]), None)
         if read is None:
             return (f"This model constrains only the values that reads return. {RULES[self.check]}",), ()
-        position, writes = self._order_for(operation), self._writes_of(int(self.sessions.key[read]))
+        position = self._order_for(operation)
+        writes = self._writes_of(int(self.sessions.key[read]))
         source = self._source(read, writes, position)
         if source is None:
             return None
@@ -98,7 +101,8 @@ class SessionCertificate:
 
     def _source(self, read: int, writes: Int64, position: dict[int, int]) -> int | None:
         """The operation whose value a read returned, `INITIAL`, or None if the certificate does not say."""
-        operation, source = int(self.sessions.operation[read]), int(self.sessions.source[read])
+        operation = int(self.sessions.operation[read])
+        source = int(self.sessions.source[read])
         if source >= INITIAL:
             return source if source == INITIAL else int(self.sessions.operation[source])
         matched = self.certificate.get("reads_from", {})
@@ -111,13 +115,15 @@ class SessionCertificate:
 
     def _missed(self, operation: int, source: int, writes: Int64) -> list[int]:
         """The last writes that look newer than the source, and had finished before the read started."""
-        start, end = self.history.operations.start, self.history.operations.end
+        start = self.history.operations.start
+        end = self.history.operations.end
         done = writes[: np.searchsorted(end[writes], start[operation])][::-1][: MAX_MENTIONED + 1].tolist()
         newer = [write for write in done if write != source and (source == INITIAL or end[write] > end[source])]
         return [write for write in newer if self.phrases.timing(write, operation) is Timing.BEFORE][:MAX_MENTIONED]
 
     def _about_source(self, operation: int, source: int, position: dict[int, int]) -> Iterator[str]:
-        this, key = f"the {self.phrases.noun(operation)}", self.history.object_name(operation)
+        this = f"the {self.phrases.noun(operation)}"
+        key = self.history.object_name(operation)
         opening = this.capitalize()
         if self._lists_reads and operation in position:
             whose = f"{self.history.who(operation)}'s responses" if "views" in self.certificate else "every response"

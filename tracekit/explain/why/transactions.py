@@ -32,8 +32,10 @@ class CommitOrder:
     """
 
     def __init__(self, execution: Execution, result: CheckResult) -> None:
-        self.versions, self.level = execution.derive(Versions), LEVELS[result.check.partition(".")[2]]
-        self.txns, self.phrases = self.versions.txns, Phrases(execution.derive(history_of), transactions=True)
+        self.versions = execution.derive(Versions)
+        self.level = LEVELS[result.check.partition(".")[2]]
+        self.txns = self.versions.txns
+        self.phrases = Phrases(execution.derive(history_of), transactions=True)
         certificate = result.certificate or {}
         events = certificate.get("commit_order", ())
         named = {self.txns.event(txn): txn for txn in range(len(self.txns))} if events else {}
@@ -87,7 +89,8 @@ class CommitOrder:
 
     def _about_read(self, txn: int, row: int, mentioned: dict[int, dict[int, None]]) -> Iterator[str]:
         at, key, writer, source = (int(self.reads.columns[name][row]) for name in ("at", "key", "writer", "source"))
-        writes, rows = self.versions.writes, self._writes_of(key)
+        writes = self.versions.writes
+        rows = self._writes_of(key)
         rows = rows[writes.txn[rows] != txn]
         is_plain = self.txns.steps.key[at] == key and self.txns.steps.f[at] != F.SCAN
         if writer == NONE and self.sees is not None and is_plain:
@@ -107,7 +110,8 @@ class CommitOrder:
             if self.phrases.is_open(writer):
                 yield f"That transaction {self.phrases.unanswered(writer)}, so it may have committed."
         if is_plain and (missed := self._missed(txn, writer, rows)) is not None:
-            other, step = int(writes.txn[missed]), int(writes.at[missed])
+            other = int(writes.txn[missed])
+            step = int(writes.at[missed])
             mentioned.setdefault(other, {})[step] = None
             timing = self.phrases.compare(other, txn, "this one")
             fact = f"{self.phrases.name(other)} {self.txns.describe(step)} and {timing}"

@@ -22,7 +22,8 @@ def read(path: Path) -> list[Trace]:
     """Reads the file's history. O(n log n). Raises TracekitError like `parse_lines` and `Accesses.trace`."""
     data = read_bytes(path)
     marks, at, (key, value) = parse_lines(path, data, False, "r KEY VALUE, w KEY VALUE, ----- or =====")
-    session, txn = runs(np.cumsum(marks == ord("="))[at]), np.cumsum(isin(marks, list(b"-=")), dtype=np.int64)[at]
+    session = runs(np.cumsum(marks == ord("="))[at])
+    txn = np.cumsum(isin(marks, list(b"-=")), dtype=np.int64)[at]
     steps = Accesses(session, txn, marks[at] == ord("w"), key, value, line=at + 1)
     return [with_lines(steps.trace(path, "nil"), steps, "awdit", data, r"^\s*(?:-+|=+)\s*$")]
 

@@ -23,8 +23,9 @@ from tracekit.formats.text import read_binary
 from tracekit.trace.columns import Column
 from tracekit.trace.trace import Trace
 
-INITIAL, ABSENT = 0xBEBEEBEE, 0xDEADBEEF
-"""These replace the id of the write that was read if the key had its initial value, or no value."""
+# These replace the id of the write that was read if the key had its initial value, or no value.
+INITIAL = 0xBEBEEBEE
+ABSENT = 0xDEADBEEF
 COLLECTOR = (0x23332333, 0x66666666)
 """These replace the id of the write that was read in signals of Cobra's garbage collector, which no session wrote."""
 
@@ -100,8 +101,10 @@ def _read_accesses(log: Path) -> tuple[Int64, tuple[int, int, int]]:
     ends = np.cumsum(sizes)
     letter = unpack_at(data, ends - sizes, "u1")
     step = (letter == ord("R")) | (letter == ord("W"))
-    ends, write = ends[step], letter[step] == ord("W")
-    version, key = unpack_at(data, ends - 24, ">i8"), unpack_at(data, ends - 16, ">i8")
+    ends = ends[step]
+    write = letter[step] == ord("W")
+    version = unpack_at(data, ends - 24, ">i8")
+    key = unpack_at(data, ends - 16, ">i8")
     signal = ~write & isin(version, COLLECTOR) & (unpack_at(data, ends - 32, ">i8") == INITIAL)
     table = np.stack([np.cumsum(~step)[step], write, key, version])[:, ~signal]
     bounds = int(isin(letter, tuple(b"SC")).sum())

@@ -41,8 +41,9 @@ STEP = rf"[A-Za-z_]\w*(?:[:=]={NUMBER}|==\?)"
 TEXT = "[x:=1 y==?] [x==1]!"
 JSON = '[[{"events": [{"Write": {"variable": 0, "version": 1}}], "committed": true}]]'
 BINCODE = "history.bincode"
-PARAMETERS, EVENT = 40, 18
-"""The sizes in bincode of the five leading numbers, and of an event (write flag, key, value, success flag)."""
+# The sizes in bincode of the five leading numbers, and of an event (write flag, key, value, success flag).
+PARAMETERS = 40
+EVENT = 18
 LENGTH = struct.Struct("<Q")
 
 
@@ -78,7 +79,8 @@ def read_json(path: Path) -> list[Trace]:
     others = bytes(set(range(256)) - set(b"0123456789:[]RW?cf"))
     data = as_utf8(read_binary(path))  # One line may hold all the transactions.
     text = Text(_json_sessions(path, data).replace(b"null", b"?").translate(None, others))
-    at, opens = text.find(b"RW"), text.find(b"[")
+    at = text.find(b"RW")
+    opens = text.find(b"[")
     depth = np.arange(len(opens)) - text.count(b"]", opens)
     session, txn = (np.searchsorted(opens[depth == level], at) - 1 for level in (1, 2))
     keys, values = text.fields(b":[]RWcf", 2)
@@ -102,7 +104,8 @@ def _json_grammar() -> tuple[str, str]:
         return rf'"{name}" : \{{ "variable" : {NUMBER} , "version" : (?:{version}) \}}'
 
     event = rf"\{{ (?:{access('Read', f'{NUMBER}|null')}|{access('Write', NUMBER)}) \}}"
-    events, committed = f'"events" : {list_of(event)}', '"committed" : (?:true|false)'
+    events = f'"events" : {list_of(event)}'
+    committed = '"committed" : (?:true|false)'
     txn = rf"\{{ (?:{events} , {committed}|{committed} , {events}) \}}"
     return txn.replace(" ", r"\s*"), list_of(list_of(txn)).replace(" ", r"\s*")
 
@@ -110,7 +113,8 @@ def _json_grammar() -> tuple[str, str]:
 def _json_sessions(path: Path, data: bytes) -> bytes:
     """Returns the sessions in the form of `_json_grammar`. dbcop's own output needs no parsing, which is slow."""
     txn, grammar = _json_grammar()
-    start, end = data.find(b"["), data.rfind(b"]") + 1
+    start = data.find(b"[")
+    end = data.rfind(b"]") + 1
     with suppress(orjson.JSONDecodeError):
         plain = pc.match_substring_regex(pa.scalar(data[start:end], pa.large_binary()), f"^{grammar}$").as_py()
         if plain and _json_data(data[:start] + b"[]" + data[end:]) == []:
@@ -136,7 +140,8 @@ def _json_data(data: bytes) -> object:
 
 def _header_size(data: bytes) -> int:
     """Returns the size of the parameters, description and two dates before the sessions, or 0 if they are missing."""
-    end, text = PARAMETERS, b""
+    end = PARAMETERS
+    text = b""
     for _ in range(3):
         start = end + LENGTH.size
         end = start + int.from_bytes(data[end:start], "little")
@@ -171,13 +176,17 @@ def read_bincode(path: Path) -> list[Trace]:
 
 def _bincode_transactions(path: Path, data: bytes) -> Int64:
     """Returns each transaction's session, the offset of its events, and their number. Shape (3, transactions)."""
-    at, table, length = _header_size(data), list[int](), LENGTH.unpack_from
+    at = _header_size(data)
+    table: list[int] = []
+    length = LENGTH.unpack_from
     if not at:
         raise malformed(f"{path}, byte 0", "no header", "five numbers, a description and two dates")
     try:
-        (sessions,), at = length(data, at), at + 8
+        (sessions,) = length(data, at)
+        at = at + 8
         for session in range(sessions):
-            (txns,), at = length(data, at), at + 8
+            (txns,) = length(data, at)
+            at = at + 8
             for _ in range(txns):
                 (size,) = length(data, at)
                 table += session, at + 8, size

@@ -26,7 +26,8 @@ def read(path: Path) -> list[Trace]:
     The lines of different transactions may interleave, and a session's transactions are ordered by their first lines.
     Nothing says which aborted accesses belong together, so each becomes its own transaction.
     """
-    data, want = read_bytes(path), "r(KEY,VALUE,SESSION,TRANSACTION) or w(...), with integers"
+    data = read_bytes(path)
+    want = "r(KEY,VALUE,SESSION,TRANSACTION) or w(...), with integers"
     marks, at, (key, value, session, number) = parse_lines(path, data, True, want)
     aborted = number.values == (ABORTED if number.texts is None else number.code(str(ABORTED)))
 

@@ -109,7 +109,8 @@ def with_lines(trace: Trace, steps: Accesses, name: str, data: bytes, separators
 def with_records(trace: Trace, source: str, name: str, total: int, used: int, ignored: int = 0) -> Trace:
     """Adds the account of a file without lines."""
     rejects = Rejects(source)
-    rejects.total, rejects.ignored = total, ignored
+    rejects.total = total
+    rejects.ignored = ignored
     return replace(trace, accounts=(*trace.accounts, count_records(rejects, name, used)))
 
 
@@ -157,8 +158,10 @@ def parse_lines(path: Path, data: bytes, brackets: bool, want: str) -> tuple[Byt
     text = data if data.endswith(b"\n") else data + b"\n"
     pieces = _split_at_lines(text)
     first_lines = [0, *accumulate(count_of(b"\n", piece) for piece in pieces)]
-    lines, width = first_lines[-1], 4 if brackets else 2
-    marks, numbers = np.empty(lines, np.uint8), np.empty((width, lines), np.int64)
+    lines = first_lines[-1]
+    width = 4 if brackets else 2
+    marks = np.empty(lines, np.uint8)
+    numbers = np.empty((width, lines), np.int64)
     run = kernels("accesses", work=len(text))
 
     def parse(index: int) -> tuple[int, bool]:
@@ -178,7 +181,8 @@ def parse_lines(path: Path, data: bytes, brackets: bool, want: str) -> tuple[Byt
 
 def _split_at_lines(text: bytes) -> list[memoryview]:
     """Splits a text that ends with a line feed into pieces that do."""
-    pieces, start = [], 0
+    pieces = []
+    start = 0
     while start < len(text):
         stop = text.index(b"\n", min(start + PIECE_BYTES, len(text)) - 1) + 1
         pieces.append(memoryview(text)[start:stop])

@@ -57,7 +57,8 @@ def as_fragment(path: Path, files: Sequence[File]) -> Trace:
 
 def _combine(fragments: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]:
     files = [file for trace in fragments if trace.fragment for file in trace.fragment.contents]
-    servers, declared = relocated(_servers(files), fragments), fragments[0].run
+    servers = relocated(_servers(files), fragments)
+    declared = fragments[0].run
     run = replace(
         servers.run,
         system=next((trace.run.system for trace in others if trace.run.system), servers.run.system),
@@ -99,7 +100,10 @@ def _servers(files: Sequence[File]) -> Trace:
 
 def _member(member: str, elections: Elections, wal: Wal) -> Trace:
     """Returns one member's events in program order."""
-    name, steps, builder, sizes = elections.name(member), elections.steps.get(member, []), TraceBuilder(), []
+    name = elections.name(member)
+    steps = elections.steps.get(member, [])
+    builder = TraceBuilder()
+    sizes = []
     for step in steps:
         events = elections.events(member, step)
         sizes.append(len(events))

@@ -13,7 +13,8 @@ from tracekit.trace.trace import SetAside
 
 Event = dict[str, Any]
 
-REQUEST, RESPONSE = "raft.request_vote", "raft.request_vote_response"
+REQUEST = "raft.request_vote"
+RESPONSE = "raft.request_vote_response"
 ROLES = ("follower", "pre-candidate", "candidate", "leader")
 UNSAVED = "a term or vote that a restart undid; it may never have reached the disk or another member"
 
@@ -77,7 +78,8 @@ class Elections:
         saved = 0
         for step, vote in zip(self.steps[member], _next_votes(self.steps[member]), strict=True):
             if step.what == "start" and step.term >= max(step.last_term, 1):
-                recent, kept[saved:] = kept[saved:], []
+                recent = kept[saved:]
+                kept[saved:] = []
                 for old in recent:
                     revoked = old.what == "grants" and old.term == step.term == vote[0] and old.peer != vote[1]
                     if old.what == "learns" and old.term > step.term:  # That leader was elected all the same.

@@ -23,7 +23,8 @@ def records_before(steps: Sequence[Step], wal: Wal) -> Int64:
     """Returns how many records precede each step. O((records + steps) log records)."""
     what = np.array([step.what for step in steps])
     term, commit, last_term, last_index = np.array([(s.term, s.commit, s.last_term, s.last_index) for s in steps]).T
-    reached, committed = np.maximum.accumulate(wal.term), wal.highest(wal.index)
+    reached = np.maximum.accumulate(wal.term)
+    committed = wal.highest(wal.index)
     voted = wal.highest(np.where(wal.value != 0, wal.term, 0))
     appended = np.maximum.accumulate(np.where(wal.type == ENTRY, wal.term, 0))
     earlier = np.append(-1, np.maximum.accumulate(term)[:-1])

@@ -88,7 +88,8 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if there is no record, TK236 if the file holds only one client of a report.
     """
-    builder, requests = TraceBuilder(run=Run().inferring("cas-register")), list[Request]()
+    builder = TraceBuilder(run=Run().inferring("cas-register"))
+    requests: list[Request] = []
     texts = {file: read_bytes(file) for file in (_files(path) if path.is_dir() else [path])}
     # Old reports lack the flag, and new ones leave it out where it is false.
     flags_creation = any(b'"IsCreate"' in data for data in texts.values())
@@ -123,7 +124,8 @@ def _read_file(
 ) -> tuple[Account, SetAsides]:
     """Adds a file's requests to a list, and its watches to the trace."""
     source = f"{file.parent.name}/{file.name}" if in_folder else file.name
-    ledger, ranges = Ledger(source, NAME, data), []
+    ledger = Ledger(source, NAME, data)
+    ranges = []
     watcher = file.parent.name if file.parent.name.startswith("client-") else "watcher"
     seen: set[bytes] = set()
     for line, text in _records(data):
@@ -170,7 +172,8 @@ def _watch(record: Any, flags_creation: bool) -> Iterator[Row]:
 
 def _change(event: Any, flags_creation: bool) -> Row:
     """Returns the fields of a watch event. flags_creation: whether a missing ``IsCreate`` means false."""
-    kind, before = TYPES[event.get("Type")], event.get("PrevValue")
+    kind = TYPES[event.get("Type")]
+    before = event.get("PrevValue")
     return {
         "watch.key": typed(event["Key"], str), "watch.revision": natural(event["Revision"]), "watch.type": kind,
         "watch.value": orjson.dumps(_value(event)).decode() if kind == "put" and "Value" in event else None,
@@ -181,7 +184,9 @@ def _change(event: Any, flags_creation: bool) -> Row:
 
 
 def _request(record: Any, origin: Row) -> Request:
-    request, output, accesses = record["Input"], record["Output"], []
+    request = record["Input"]
+    output = record["Output"]
+    accesses = []
     responded = not any(map(output.get, ("Error", "ClientError", "PartialResponse", "Persisted")))
     if request["Type"] == "txn":
         accesses = list(_transaction(request["Txn"], output["Txn"]) if responded else _possible_writes(request["Txn"]))
@@ -226,7 +231,8 @@ def _conditions(txn: Any) -> dict[str, int]:
 def _write(step: Any, expected: dict[str, int]) -> Access:
     """Returns a write. A condition refers to the state before the transaction, so only a key's first write gets it."""
     kind = {"put-operation": "Put", "delete-operation": "Delete"}[step["Type"]]
-    key, value = typed(step[kind]["Key"], str), _value(step[kind]) if kind == "Put" else None
+    key = typed(step[kind]["Key"], str)
+    value = _value(step[kind]) if kind == "Put" else None
     return Access("write", key, value, expected.pop(key, None), typed(step[kind].get("LeaseID", 0), int))
 
 
@@ -239,7 +245,8 @@ def _reads(asked: Any, result: Any) -> Iterator[Access]:
 
 def _value(pair: Any) -> str:
     value = pair.get("Value", {})
-    text, digest = typed(value.get("Value", ""), str), natural(value.get("Hash", 0))
+    text = typed(value.get("Value", ""), str)
+    digest = natural(value.get("Hash", 0))
     if len(text.encode()) >= HASHED_FROM:
         digest = 0x811C9DC5  # FNV-1a, 32 bits
         for byte in text.encode():
@@ -258,7 +265,8 @@ def _history(requests: list[Request]) -> Iterator[Row]:
     for request in requests:
         completions = []
         for f, key, value, expects, _ in request.accesses:
-            cas, op = (key, expects) in values, op + 1
+            cas = (key, expects) in values
+            op = op + 1
             row = {**request.origin, "op": op, "f": "cas" if cas else f, "key": key}
             text = orjson.dumps([values[key, expects], value] if cas else value).decode()
             yield {**row, "kind": "invoke", "time_ns": request.start, "value": None if f == "read" else text}

@@ -21,7 +21,8 @@ from tracekit.formats.times import iso_time, scale
 from tracekit.trace.accounts import Account
 from tracekit.trace.trace import TORN, SetAsides
 
-ID, NUMBER = "[0-9a-f]{1,16}", "[0-9]{1,18}"
+ID = "[0-9a-f]{1,16}"
+NUMBER = "[0-9]{1,18}"
 VERBS = r"became |switched to |received (?:MsgVoteResp|vote) |\[peers: |\[logterm: |(?:elected|changed) leader "
 MESSAGE = rf'(?:newRaft |raft\.node: )?({ID}) ((?:{VERBS})[^"\t\n]*)'
 IN_JSON = re.compile(rf'"msg": ?"{MESSAGE}("?)'.encode())
@@ -119,7 +120,8 @@ class ServerLog:
 
     def last_line(self, after: Step, before: Step | None, time_ns: int) -> Step | None:
         """Returns the last line between two steps that is older than `time_ns` and was written before any relaunch."""
-        data, end = self.data, before.offset if before else len(self.data)
+        data = self.data
+        end = before.offset if before else len(self.data)
         if launched := LAUNCHED.search(data, after.offset, end):
             end = data.rfind(b"\n", 0, launched.start()) + 1
         offsets = range(after.offset, end)
@@ -177,7 +179,8 @@ def _messages(data: bytes, ledger: Ledger) -> Iterator[tuple[int, int, bytes, re
 def _steps(path: Path, data: bytes, rejects: Ledger) -> Iterator[tuple[str, Step]]:
     seen = set()
     for line, start, whole, hit in _messages(data, rejects):
-        member, text = hit[1].decode(), REMARK.sub("", hit[2].decode("utf-8", "replace"))
+        member = hit[1].decode()
+        text = REMARK.sub("", hit[2].decode("utf-8", "replace"))
         what, match = next(((w, m) for w, pattern in PATTERNS.items() if (m := pattern.fullmatch(text))), ("", None))
         if not match or (hit.re is IN_JSON and not hit[3]):
             rejects.add(
@@ -201,7 +204,8 @@ def _in_time_order(steps: list[tuple[str, Step]]) -> list[tuple[str, Step]]:
         return steps
     codes = {member: code for code, member in enumerate(dict.fromkeys(member for member, _ in steps))}
     member = np.array([codes[member] for member, _ in steps])
-    order, time = order_by(member), np.array([step.time_ns for _, step in steps], np.int64)
+    order = order_by(member)
+    time = np.array([step.time_ns for _, step in steps], np.int64)
     piece = np.cumsum(goes_back(time[order], SECOND), dtype=np.int64)
     return [steps[k] for k in order[in_time_order(member[order], piece, time[order])].tolist()]
 

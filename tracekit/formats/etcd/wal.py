@@ -89,7 +89,8 @@ def read_segment(path: Path) -> Segment:
             )
         rejects.add(count + 1, reason, f"{used - end:,} bytes starting at byte {end:,}")
     names = _published_names(data, end)
-    member, cluster = hexadecimal(records[1, VALUE]), hexadecimal(records[1, INDEX])
+    member = hexadecimal(records[1, VALUE])
+    cluster = hexadecimal(records[1, INDEX])
     checksums = int(records[0, VALUE]), checksum
     account = count_records(rejects, "etcd-wal", count)
     return Segment(path, member, cluster, records[:count], checksums, names, rejects.result(), (account,))
@@ -107,7 +108,8 @@ def _published_names(data: bytes, end: int) -> dict[str, str]:
 
 def _used_length(data: bytes) -> int:
     """Returns the length without the zeros that etcd preallocates, which may be 64 MB."""
-    end, zeros = len(data), bytes(1 << 16)
+    end = len(data)
+    zeros = bytes(1 << 16)
     while data.endswith(zeros, 0, end):
         end -= len(zeros)
     start = max(end - len(zeros), 0)
@@ -166,7 +168,8 @@ class Wal:
     def columns(self, name: str, names: Mapping[str, str]) -> dict[str, AnyColumn]:
         """Returns an event for each record. `name` is this member's name, and `names` has all names by id."""
         entry, state, snapshot = (self.type == kind for kind in (ENTRY, STATE, SNAPSHOT))
-        candidates, vote = np.unique(self.value[state]), np.full(len(self), -1)
+        candidates = np.unique(self.value[state])
+        vote = np.full(len(self), -1)
         vote[state] = np.searchsorted(candidates, self.value[state])
         voted_for = [names.get(hexadecimal(c), hexadecimal(c)) if c else "" for c in candidates]
         offsets = np.append(0, np.cumsum(entry))
@@ -194,7 +197,8 @@ class Wal:
 
     def _known_from(self) -> Column:
         """After a missing segment, the log is known only from the next entry on."""
-        known, entries = np.zeros(len(self), np.int64), np.flatnonzero(self.type == ENTRY)
+        known = np.zeros(len(self), np.int64)
+        entries = np.flatnonzero(self.type == ENTRY)
         gaps = self.gaps[self.gaps <= entries.max(initial=-1)]
         known[gaps] = self.index[entries[np.searchsorted(entries, gaps)]]
         return Column(known, known > 0)
@@ -202,10 +206,13 @@ class Wal:
 
 def _effective_records(records: Int64) -> Int64:
     """Returns the records that took effect. Like etcd, this ignores a snapshot that was never committed."""
-    kind, index, again = records[:, TYPE], records[:, INDEX], np.zeros(len(records), np.bool_)
+    kind = records[:, TYPE]
+    index = records[:, INDEX]
+    again = np.zeros(len(records), np.bool_)
     kernels("etcd_wal", work=len(records)).repeated(records, again)
     kept = ((kind == ENTRY) & ~again) | (kind == STATE)
-    states, snapshots = np.flatnonzero(kind == STATE), np.flatnonzero((kind == SNAPSHOT) & (index > 0))
+    states = np.flatnonzero(kind == STATE)
+    snapshots = np.flatnonzero((kind == SNAPSHOT) & (index > 0))
     if len(states):
         following = states[np.minimum(np.searchsorted(states, snapshots), len(states) - 1)]
         kept[snapshots] = index[snapshots] <= index[following]

@@ -18,7 +18,9 @@ def undone_lines(events: Sequence[Event]) -> set[int]:
     delivered = Counter(
         event.message for event in events if event.message and event.sends and event.message in received
     )
-    incarnations, ended, undone = defaultdict[str, list[Event]](list), dict[str, list[Event]](), set[int]()
+    incarnations = defaultdict[str, list[Event]](list)
+    ended: dict[str, list[Event]] = {}
+    undone: set[int] = set()
     for event in events:
         if event.name == "InitState":
             ended[event.process] = incarnations.pop(event.process, [])

@@ -45,7 +45,8 @@ class Log:
 
     def write(self, after: int, terms: Terms) -> dict[str, Any]:
         """Replaces everything after an index, and returns the fields that describe the change."""
-        old, length = self.between(after, after + len(terms)), len(self)
+        old = self.between(after, after + len(terms))
+        length = len(self)
         same = next((i for i, term in enumerate(old) if term != terms[i]), len(old))
         self.base = min(self.base, after)
         self.terms[after - self.base :] = terms
@@ -75,14 +76,16 @@ class Replay:
         """
         # The entries that a leader has when it is elected, or when its recording starts, may have any term.
         appends = event.role == "StateLeader" and event.name != "BecomeLeader" and event.process in self.logs
-        log, receipt = self.logs[event.process], self.pending.get(event.process)
+        log = self.logs[event.process]
+        receipt = self.pending.get(event.process)
         if receipt and receipt.message and _accepts(event, receipt.message, receipt.commit):
             del self.pending[event.process]
             fields = self._store(log, receipt.message, max(receipt.message.log_index, receipt.commit), event.length)
         else:
             fields = _resize(log, event, event.term if loaded else None, appends)
         if fields is None or _contradicts(event, log):
-            self.logs[event.process], start = Log(event.length), event.length + 1
+            self.logs[event.process] = Log(event.length)
+            start = event.length + 1
             fields = {"raft.log_known_from": start, "raft.log_from": start, "raft.entry_terms": []}
         self._note_message(event)
         return fields
@@ -102,7 +105,8 @@ class Replay:
         return log.write(after, terms + log.between(end, length))
 
     def _note_message(self, event: Event) -> None:
-        message, log = event.message, self.logs[event.process]
+        message = event.message
+        log = self.logs[event.process]
         if message or event.name == "InitState":
             self.pending.pop(event.process, None)
         if message is None or message.type not in ("MsgApp", "MsgSnap"):

@@ -55,7 +55,8 @@ class Configurations:
 
     def follow(self, event: Event, start: int | None, terms: Terms) -> list[str] | None:
         """Returns ``raft.entry_configurations`` for the next event, which wrote `terms` from index `start`."""
-        held, before = self.held[event.process], self.previous.get(event.process, event)
+        held = self.held[event.process]
+        before = self.previous.get(event.process, event)
         self.previous[event.process] = event
         if event.shows_voters and not held[0][1].voters:
             held[0] = 0, _voters_in_use(event)

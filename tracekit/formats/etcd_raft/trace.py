@@ -93,7 +93,8 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if no line is a trace event.
     """
-    data, logs = read_bytes(path), defaultdict[str, list[Event]](list)
+    data = read_bytes(path)
+    logs = defaultdict[str, list[Event]](list)
     rejects = Ledger(path.name, NAME, data)
     with collector_paused():
         for event in _events(data, rejects):
@@ -103,7 +104,8 @@ def read(path: Path) -> list[Trace]:
         late = {name: {"start": False, "end": True} for name, log in logs.items() if log[0].name != "InitState"}
         builder = TraceBuilder(run=Run(system="etcd raft library", coverage=late, undecidable=NEED_CONTENTS))
         unreadable = rejects.result().count_of(SkipKind.UNREADABLE)
-        rows, undone = _Rows(path.name, whole=not late and not unreadable), undone_lines(events)
+        rows = _Rows(path.name, whole=not late and not unreadable)
+        undone = undone_lines(events)
         for event in events:
             if event.line not in undone:
                 builder.add(rows.row(event))
@@ -127,7 +129,8 @@ class _Rows:
     """Turns events into rows of the trace. `whole` says whether every send is recorded."""
 
     def __init__(self, source: str, whole: bool) -> None:
-        self.source, self.whole = source, whole
+        self.source = source
+        self.whole = whole
         self.replay = Replay()
         self.configurations = Configurations()
         self.seen = Counter[tuple[bool, Message]]()
@@ -138,7 +141,8 @@ class _Rows:
 
     def row(self, event: Event) -> dict[str, Any]:
         """Returns the row for the next event."""
-        process, message = event.process, event.message
+        process = event.process
+        message = event.message
         row: dict[str, Any] = {
             "process": process, "kind": "internal", "time_ns": event.time_ns, "source": self.source, "line": event.line,
             "raft.role": ROLES[event.role], "raft.last_index": event.length,
@@ -216,7 +220,8 @@ def _event(line: bytes, number: int, *, unterminated: bool = False) -> Event | s
 
 
 def _parse_event(event: dict[str, Any], ts: object, number: int) -> Event:
-    name, message = _text(event, "name"), None
+    name = _text(event, "name")
+    message = None
     if name.startswith(("Send", "Receive")):
         message = _parse_message(event)
         if (message.sender if name.startswith("Send") else message.receiver) != event["nid"]:
@@ -226,7 +231,8 @@ def _parse_event(event: dict[str, Any], ts: object, number: int) -> Event:
     state = event["state"]
     if not isinstance(state, dict):
         raise TypeError("state")
-    role, conf = _text(event, "role"), event["conf"]
+    role = _text(event, "role")
+    conf = event["conf"]
     if role not in ROLES:
         raise ValueError("role")
     if not (isinstance(conf, list) and len(conf) == 2 and all(_is_texts(group or []) for group in conf)):

@@ -99,7 +99,9 @@ def _maybe_converging(trace: Trace, operations: Operations) -> Trace:
 
     Jepsen's own counter promises more, and adds only 1.
     """
-    f, value, calls = operations.f, trace.get("value"), recorded_functions(operations)
+    f = operations.f
+    value = trace.get("value")
+    calls = recorded_functions(operations)
     if f is None or value is None or "final?" in trace:
         return trace
     if "broadcast" not in calls:
@@ -132,7 +134,8 @@ def _why_excerpt(trace: Trace) -> str | None:
 
     Gaps in `:index` mean one key's own history instead, except among transactions, which are not split by key.
     """
-    index, key = trace.get("index"), _split_keys(trace)
+    index = trace.get("index")
+    key = _split_keys(trace)
     if first := _first_of_consecutive_indexes(trace):
         return f":index starts at {first}"
     if "txn" in trace and index is not None and index.present.all() and index.values.min() >= LATE_INDEX:
@@ -172,7 +175,8 @@ def _ends_early(trace: Trace) -> bool:
 
 def _first_broadcast(trace: Trace) -> int:
     """Returns the number in the first broadcast if the next ones count on from it, else 0."""
-    f, value = trace.get("f"), trace.get("value")
+    f = trace.get("f")
+    value = trace.get("value")
     if f is None or value is None:
         return 0
     texts = {str(value.at(row)) for row in np.flatnonzero(f.present & (f.values == f.code("broadcast")))[:20].tolist()}
@@ -182,7 +186,8 @@ def _first_broadcast(trace: Trace) -> int:
 
 def _has_old_count(trace: Trace) -> bool:
     """Whether a counter's first read is too high even if every earlier add was applied twice."""
-    f, value = trace.get("f"), trace.get("value")
+    f = trace.get("f")
+    value = trace.get("value")
     if f is None or value is None or value.texts is not None or f.code("add") < 0:
         return False
     first = np.flatnonzero((f.values == f.code("read")) & value.present)[:1]
@@ -195,13 +200,15 @@ def _first_of_consecutive_indexes(trace: Trace) -> int:
     index = trace.get("index")
     if index is None or not len(trace) or not index.present.all():
         return 0
-    first, last = int(index.values.min()), int(index.values.max())
+    first = int(index.values.min())
+    last = int(index.values.max())
     return first if first > 1 and last - first < len(trace) else 0
 
 
 def _hides_clients(trace: Trace, operations: Operations, clients: list[str]) -> bool:
     """Whether Jepsen's numbers skip a client, which may have crashed earlier with a write still under way."""
-    numbers, key = [int(name) for name in clients if name.isdecimal()], _split_keys(trace)
+    numbers = [int(name) for name in clients if name.isdecimal()]
+    key = _split_keys(trace)
     is_late = _first_of_consecutive_indexes(trace) > 0 or (
         key is not None and key.values[key.present].min() >= LATE_KEY
     )
@@ -246,7 +253,9 @@ def with_fresh_keys(trace: Trace) -> Trace:
     Elsewhere, different first values suggest a store that was filled before the recording. One common first value is
     left to the usual rules, because a test may start its registers at 0. O(n log n).
     """
-    key, value, index = _split_keys(trace), trace.get("value"), trace.get("index")
+    key = _split_keys(trace)
+    value = trace.get("value")
+    index = trace.get("index")
     if key is None or value is None or (index and index.values.min() > 0):
         return trace
     if index and index.valid is None and not _may_have_early_values(trace, key, value, index):
@@ -256,7 +265,8 @@ def with_fresh_keys(trace: Trace) -> Trace:
         return trace
     assert operations.f is not None, "the calls were recorded"
     _, keys = np.unique(key.values[operations.row], return_inverse=True)
-    reads, first_change = operations.f.values == operations.f.code("read"), np.full(keys.max() + 1, NEVER)
+    reads = operations.f.values == operations.f.code("read")
+    first_change = np.full(keys.max() + 1, NEVER)
     np.minimum.at(first_change, keys[~reads], operations.start[~reads])
     early = operations.completion[reads & (operations.outcome == Outcome.OK) & (operations.end < first_change[keys])]
     if len(unique(value.values[early[value.present[early]]])) < 2:
@@ -271,7 +281,8 @@ def _may_have_early_values(trace: Trace, key: Column, value: Column, index: Colu
 
     `with_fresh_keys` needs that, and this answer does not need the calls to be paired with their responses.
     """
-    f, (distinct, keys) = trace.get("f"), factorize(key.values)
+    f = trace.get("f")
+    distinct, keys = factorize(key.values)
     assert f is not None, "the calls were recorded"
     changes = np.flatnonzero(trace.is_kind(Kind.INVOKE) & f.present & (f.values != f.code("read")) & key.present)
     first_change = np.full(len(distinct), NEVER)

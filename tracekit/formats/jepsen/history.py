@@ -111,7 +111,8 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
         rows.skip(maps.status == status, reason)
     rejects.doubt(rows.lines[maps.status == NO_MAP])
     _ignore_discarded(maps, rejects)
-    process, kind = maps.names["process"], maps.names["type"]
+    process = maps.names["process"]
+    kind = maps.names["type"]
     invoke, ok = (rows.usable & kind.present & (kind.values == kind.code(name)) for name in ("invoke", "ok"))
     anonymous = bool((invoke | ok).any() and not (process.present & (invoke | ok)).any())
     if anonymous:
@@ -130,7 +131,9 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
         inferred += (_guess_clients(path, bool(invoke.any())),)
     if maps.open > 0:
         rejects.add(len(rejects.status) + 1, "the list of operations is not closed, so its end may be missing")
-    lines, always_kept = rows.lines, {"value"} if maps.has_values else set()  # nil is a result too
+    # nil is a result too
+    lines = rows.lines
+    always_kept = {"value"} if maps.has_values else set()
     if (pasted and pasted.are_cited) or not rows.usable.all():
         kept = np.flatnonzero(rows.usable)
         if pasted and pasted.are_cited and isinstance(index := columns.get("index"), Column):
@@ -181,14 +184,16 @@ def _ignore_discarded(maps: Maps, rejects: Ledger) -> None:
 
 def _columns(path: Path, maps: Maps, rows: _Rows, process: Column) -> tuple[dict[str, AnyColumn], tuple[str, ...]]:
     """Returns the columns of all maps, usable or not. Maps with unreadable values are marked as skipped."""
-    kind, f = maps.names["type"], maps.names["f"]
+    kind = maps.names["type"]
+    f = maps.names["f"]
     fault, inferred = _faults(process, kind, f, rows.usable)
     maps.values[np.flatnonzero(~rows.usable)] = -1
     key = maps.columns["key"].key() if "key" in maps.columns else None
     columns, guesses = operation_columns(
         maps.source, maps.values, process=process, kind=kind, f=f, key=key, fault=fault, bad=maps.bad.setdefault
     )
-    columns["source"], columns["line"] = constant(path.name, len(process)), Column(rows.rejects.line_of(rows.lines))
+    columns["source"] = constant(path.name, len(process))
+    columns["line"] = Column(rows.rejects.line_of(rows.lines))
     rows.skip(list(maps.bad), f"a value that is not {'JSON' if maps.source.json else 'EDN'}")
     return {**_others(maps), **columns}, inferred + guesses
 
@@ -213,7 +218,8 @@ def _clients(path: Path, process: Column, kind: Column, rows: _Rows, apart: bool
     else:
         ends = ~invoke if apart else info
         numbers = np.cumsum(ends) - ends
-    texts, codes = list(texts_of(process)), process.values.astype(np.int64)
+    texts = list(texts_of(process))
+    codes = process.values.astype(np.int64)
     codes[unnamed] = len(texts) + numbers
     return coded([*texts, *map(str, range(numbers[-1] + 1))], np.where(rows.usable, codes, -1))
 

@@ -47,7 +47,8 @@ def as_partitions(history: Trace, ellipses: Int64) -> Trace:
 
     ellipses: the lines at which operations are left out.
     """
-    f, value = history.get("f"), history.get("value")
+    f = history.get("f")
+    value = history.get("value")
     if f is None or value is None or not any(name in CALLS for name in texts_of(f)):
         return history
     first = np.flatnonzero(f.present & value.present & isin(f.values, [f.code(name) for name in CALLS]))[:1]
@@ -58,8 +59,10 @@ def as_partitions(history: Trace, ellipses: Int64) -> Trace:
 
 def _restate(history: Trace, f: Column, ellipses: Int64, stay: bool) -> Trace:
     """stay: see `_Client`."""
-    builder, clients = TraceBuilder(run=Run(claims=CLAIMS)), defaultdict[str, _Client](lambda: _Client(stay))
-    rejects, index = Rejects(str(history.fields(0).get("source"))), history.get("index")
+    builder = TraceBuilder(run=Run(claims=CLAIMS))
+    clients = defaultdict[str, _Client](lambda: _Client(stay))
+    rejects = Rejects(str(history.fields(0).get("source")))
+    index = history.get("index")
     missed = _may_hide_records(history, f)
     parts = np.searchsorted(ellipses, history.get("line").values)  # type: ignore[union-attr]
     resumes = np.diff(parts, prepend=0) > 0
@@ -67,7 +70,8 @@ def _restate(history: Trace, f: Column, ellipses: Int64, stay: bool) -> Trace:
     rows = np.flatnonzero(~history.is_kind(Kind.INVOKE) | missed)
     with collector_paused():
         for row in (rows if index is None else rows[order_by(index.values[rows])]).tolist():
-            operation, process = history.fields(row), history.processes[history.process[row]]
+            operation = history.fields(row)
+            process = history.processes[history.process[row]]
             origin = {name: operation.get(name) for name in ("source", "line", "time_ns")}
             for client in clients.values() if resumes[row] else ():
                 client.assigned = set()
@@ -97,7 +101,8 @@ def _restate(history: Trace, f: Column, ellipses: Int64, stay: bool) -> Trace:
 
 def _may_hide_records(history: Trace, f: Column) -> Bool:
     """Marks the polls without a result, and the sends that began before the recording, when polls were missed too."""
-    operations, missed = operations_of(history), np.zeros(len(history), np.bool_)
+    operations = operations_of(history)
+    missed = np.zeros(len(history), np.bool_)
     polls = isin(f.values[operations.row], [f.code("poll"), f.code("txn")]) & f.present[operations.row]
     missed[operations.row[polls & ~isin(operations.outcome, (Outcome.OK, Outcome.FAIL))]] = True
     if (operations.invoke >= 0).any():
@@ -118,12 +123,15 @@ class _Client:
 
     def __init__(self, stay: bool) -> None:
         self.assigned: set[str] | None = None
-        self.stay, self.is_unsure, self.has_records = stay, False, False
+        self.stay = stay
+        self.is_unsure = False
+        self.has_records = False
         self._polled: set[str] = set()
 
     def events(self, kind: Kind, operation: Row) -> Iterator[Row]:
         """Yields the events of one completion."""
-        f, value = operation.get("f"), operation.get("value")
+        f = operation.get("f")
+        value = operation.get("value")
         if kind is Kind.INVOKE:
             return
         if kind is Kind.FAULT:

@@ -106,7 +106,8 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> list[Trace]:
     starts = np.array([data.rfind(b"\n", 0, match.start()) + 1 for match in SETUP.finditer(data)], np.int64)
     before, first = np.unique(np.searchsorted(spans[:, 0, 0], starts), return_index=True)
     cuts = [0, *starts[first[(before > 0) & (before < len(spans))]].tolist(), len(data)]
-    feeds, traces = offsets_of(b"\n", data), []
+    feeds = offsets_of(b"\n", data)
+    traces = []
     for number, (begin, end) in enumerate(pairwise(cuts), 1):
         own = spans[slice(*np.searchsorted(spans[:, 0, 0], [begin, end]))]
         trace = _history(path, data, begin, end, own, feeds, excerpt)
@@ -179,7 +180,8 @@ def _other_output(rejects: Ledger, operations: Int64) -> Int64:
 
 
 def _text_of_line(data: bytes, feeds: Int64, line: int) -> str:
-    start, end = feeds[line - 2] + 1 if line > 1 else 0, feeds[line - 1] if line <= len(feeds) else len(data)
+    start = feeds[line - 2] + 1 if line > 1 else 0
+    end = feeds[line - 1] if line <= len(feeds) else len(data)
     return data[start:end].decode("utf-8", "replace")
 
 

@@ -27,7 +27,8 @@ def operation_columns(
 
     spans: the byte range of each value, or -1. fault: the operations of the nemesis.
     """
-    client, invoke = without(spans, fault), kind.present & (kind.values == kind.code("invoke"))
+    client = without(spans, fault)
+    invoke = kind.present & (kind.values == kind.code("invoke"))
     _reject_shortened(source.data, client, bad)
     columns: dict[str, AnyColumn] = {"f": f}
     inferred: tuple[str, ...] = ()
@@ -59,7 +60,8 @@ def operation_columns(
     if fault.any():
         columns["nemesis.value"] = JsonColumn.of(source, without(spans, ~fault), bad).column()
         columns["name"], columns["f"] = _only(f, fault), _only(columns["f"], ~fault)
-    columns["process"], columns["kind"] = _replace_rows(process, fault, NEMESIS), _replace_rows(kind, fault, "fault")
+    columns["process"] = _replace_rows(process, fault, NEMESIS)
+    columns["kind"] = _replace_rows(kind, fault, "fault")
     return columns, inferred
 
 

@@ -20,7 +20,8 @@ DECLARE = "give every operation an :index"
 
 def real_time(trace: Trace) -> Trace:
     """Gives the history an `index` from the order of its lines, unless what it records says otherwise. O(n)."""
-    index, client = trace.get("index"), ~trace.is_kind(Kind.FAULT)
+    index = trace.get("index")
+    client = ~trace.is_kind(Kind.FAULT)
     if index is not None and index.present.all():
         return _doubt_restart(trace, index)
     if index is not None and _first_step_back(index, client) is not None:

@@ -78,7 +78,10 @@ def find_pasted(path: Path, data: bytes, suspect: str) -> Pasted | None:
             help="name history.edn or history.txt from the test's store, or paste its lines around these operations",
         )  # fmt: skip
     kept = re.compile((_TYPE if has_results else suspect.encode()) + b"|" + ELLIPSIS.encode())
-    chosen, parts, end, seen = set(own or spans), [], 0, set()
+    chosen = set(own or spans)
+    parts = []
+    end = 0
+    seen = set()
     for start, stop in [*spans, (len(data), len(data))]:
         between = data[end:start].split(b"\n")
         parts.append(b"\n".join(line if kept.search(line) else b"" for line in between) + b" ")
@@ -88,7 +91,8 @@ def find_pasted(path: Path, data: bytes, suspect: str) -> Pasted | None:
         parts.append(operation if is_new else b"\n" * operation.count(b"\n"))
         seen.add(words)
         end = stop
-    bare, levels = b"".join(parts).rstrip(b" "), b" ".join(_LEVELS.findall(data))
+    bare = b"".join(parts).rstrip(b" ")
+    levels = b" ".join(_LEVELS.findall(data))
     if not own:
         bare = _with_invocations(data, spans, bare)
         if not levels and _IN_SESSION.search(data) and not _INVOKED.search(data):
@@ -110,7 +114,8 @@ def as_selection(trace: Trace, pasted: Pasted) -> Trace:
 
 def _with_versions(trace: Trace, successions: list[tuple[str, str, str]]) -> Trace:
     """Numbers the writes that Elle has ordered. Numbers order a whole key, so each key takes one chain of them."""
-    txn, numbers = trace.columns.get("txn"), dict[str, dict[str, int]]()
+    txn = trace.columns.get("txn")
+    numbers: dict[str, dict[str, int]] = {}
     if not successions or not isinstance(txn, ListColumn) or not isinstance(txn.items, Mapping):
         return trace
     for later, earlier, key in successions * 2:
@@ -163,7 +168,8 @@ def _is_cited(data: bytes, start: int, stop: int) -> bool:
 
 def _with_invocations(data: bytes, spans: list[tuple[int, int]], bare: bytes) -> bytes:
     """Writes each invocation that Elle's explanation mentions as an operation, on the line that mentions it."""
-    lines, seen = bare.split(b"\n"), set()
+    lines = bare.split(b"\n")
+    seen = set()
     for mention in _INVOKED.finditer(data):
         named = data.rfind(mention[1] + b" = ", 0, mention.start())
         operation = next((data[start:stop] for start, stop in spans if start > named >= 0), b"")

@@ -96,11 +96,14 @@ class Maps:
     """
 
     def __init__(self, text: Text, pieces: Iterable[_Scanned], source: Callable[[bytearray], Source]) -> None:
-        self.whole_text, self.open, self.bad = text, 0, dict[int, str]()
+        self.whole_text = text
+        self.open = 0
+        self.bad: dict[int, str] = {}
         names: dict[str, str] = {}
         self._spans: list[tuple[int, int, NDArray[Any]]] = []
         batches: list[tuple[int, _Batch]] = []
-        values, offset = bytearray(), 0
+        values = bytearray()
+        offset = 0
         for piece, own, keys, opened in pieces:
             for key in keys:
                 if key not in names and len(names) < MAX_KEYS:
@@ -111,7 +114,8 @@ class Maps:
                 values += memoryview(batch.values)
                 batches.append((piece.line, batch._replace(values=None)))
                 self._spans.append((piece.number, offset, batch.spans))
-            self.open, offset = self.open + opened, offset + len(piece.data)
+            self.open = self.open + opened
+            offset = offset + len(piece.data)
         self.source = source(values)
         self.status = np.concatenate([batch.status for _, batch in batches])
         self.lines = _shifted([(line, batch.firsts) for line, batch in batches])
@@ -143,7 +147,8 @@ class Maps:
         """Returns the source text of some maps, in one pass over the file. rows: ascending."""
         wanted: dict[int, list[list[int]]] = {}
         for number, _, spans in self._spans:
-            own, rows = rows[rows < len(spans)], rows[rows >= len(spans)] - len(spans)
+            own = rows[rows < len(spans)]
+            rows = rows[rows >= len(spans)] - len(spans)
             if len(own):
                 wanted.setdefault(number, []).extend(spans[own].tolist())
         pieces = self.whole_text.again(wanted)
@@ -154,7 +159,8 @@ class Maps:
 
 def _shifted(parts: Sequence[tuple[int, NDArray[Any]]]) -> Int64:
     """Concatenates arrays, and adds a number to each."""
-    joined, start = np.concatenate([numbers for _, numbers in parts], dtype=np.int64), 0
+    joined = np.concatenate([numbers for _, numbers in parts], dtype=np.int64)
+    start = 0
     for shift, numbers in parts:
         joined[start : start + len(numbers)] += shift
         start += len(numbers)
@@ -220,13 +226,15 @@ def _between_operations(data: bytes) -> int:
     """
     if b"#" in data and re.search(rb"#_(?! *\{)", data):
         return 0
-    end, follows = data.rfind(b"\n") + 1, False
+    end = data.rfind(b"\n") + 1
+    follows = False
     for _ in range(LOOK_BACK):
         start = data.rfind(b"\n", 0, max(end - 1, 0)) + 1
         is_whole = bool(_ONE_LINE.fullmatch(data, start, end) and TYPE.search(data, start, end))
         if is_whole and follows:
             return end
-        end, follows = start, is_whole
+        end = start
+        follows = is_whole
     return 0
 
 
@@ -268,10 +276,14 @@ def _scan_lines(piece: Piece, source: Source, earlier: Sequence[str] = ()) -> _S
 
 def _scan(piece: Piece, source: Source, earlier: Sequence[str], one_line: bool) -> _Scanned:
     """earlier: the keys that are named before those of this piece."""
-    data, ends, stack = piece.data, np.append(piece.feeds, len(piece.data)), source.stack
-    keys, state = np.zeros((MAX_KEYS + 1, 5), np.int64), np.zeros(7, np.int64)
+    data = piece.data
+    ends = np.append(piece.feeds, len(piece.data))
+    stack = source.stack
+    keys = np.zeros((MAX_KEYS + 1, 5), np.int64)
+    state = np.zeros(7, np.int64)
     rows = min(OPERATIONS, len(ends) + len(data) // 1000)
-    table, spans = np.empty((5, rows), np.int64), np.empty((MAX_KEYS, rows, 2), np.int64)
+    table = np.empty((5, rows), np.int64)
+    spans = np.empty((MAX_KEYS, rows, 2), np.int64)
     batches: list[_Batch] = []
     while not batches or state[OFFSET] < len(data):
         used = source.kernel.scan(
@@ -286,14 +298,17 @@ def _scan(piece: Piece, source: Source, earlier: Sequence[str], one_line: bool) 
 
 def _batch(source: Source, names: dict[str, str], used: int, table: Int64, spans: Int64) -> _Batch:
     """Converts what the kernel has found. names: by key, in its order. used: as bits, the keys that some map has."""
-    parts, values, sizes = {}, b"", np.zeros(table.shape[1], np.int8)
+    parts = {}
+    values = b""
+    sizes = np.zeros(table.shape[1], np.int8)
     for number, (key, name) in enumerate(names.items()):
         if not used >> number & 1:
             continue
         if name == "value":
             own = spans[number]
             own[:, 1] += own[:, 0] >= 0  # An ellipsis is recognized by what follows it.
-            parts[key], sizes = Part.absent(len(own)), narrow(own[:, 1] - own[:, 0])
+            parts[key] = Part.absent(len(own))
+            sizes = narrow(own[:, 1] - own[:, 0])
             values = source.gather(own).buffers()[2]
         else:
             parts[key] = Part.of(source, spans[number], is_remark=name not in MEANINGFUL and not source.json)
@@ -337,7 +352,9 @@ def _name(key: str, known: list[str]) -> str:
 
 def _rewrite_unusual(scanned: _Scanned, written: Callable[[str], str]) -> bytes:
     """Rewrites the maps that the kernel cannot split (discards, unusual keys), keeping their line numbers."""
-    data, parts, end = scanned.piece.data, [], 0
+    data = scanned.piece.data
+    parts = []
+    end = 0
     for start, stop in _spans_of(scanned.batches, UNUSUAL):
         text = data[start:stop].decode("utf-8", "replace")
         parts += [data[end:start], written(text).encode(), b"\n" * text.count("\n")]

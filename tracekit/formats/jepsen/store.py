@@ -46,18 +46,23 @@ def with_test(trace: Trace, path: Path, log: bytes | None = None, start: Start =
 
     log: the start of the test's log, if the history itself was read from it. start: see `Start`.
     """
-    name, folder = path.name, path.absolute().parent
+    name = path.name
+    folder = path.absolute().parent
     stored = name.startswith("history.")
     if beside := log_beside(path):
-        name, log = LOG, head_of(beside)
+        name = LOG
+        log = head_of(beside)
     test = (log or b"").decode("utf-8", "replace")
     workloads = _option(test, "workload", "-w") or _option(test, "name")
     if not workloads and stored and _TIME.match(folder.name):
-        name, workloads = "the name of the store's folder", [folder.parent.name]
+        name = "the name of the store's folder"
+        workloads = [folder.parent.name]
     if trace.run.claims is not None or "f" not in trace:
         return trace
     workload = workloads[0] if workloads else ""
-    model, claims, levels = _model(trace, workload), None, []
+    model = _model(trace, workload)
+    claims = None
+    levels = []
     if "txn" in trace and not workload_named(model or ""):
         levels = _option(test, "consistency-models") or _option(test, "expected-consistency-model")
         claims = _claims(levels)
@@ -102,7 +107,8 @@ def _model(trace: Trace, workload: str) -> str | None:
     model = MODELS.get(workload, workload if workload_named(workload) else None)
     if model is None:
         return None
-    known, calls = workload_named(model) or parse_model(model).model, recorded_functions(operations_of(trace))
+    known = workload_named(model) or parse_model(model).model
+    calls = recorded_functions(operations_of(trace))
     if not known.functions:
         return model if "txn" in trace and _appends(trace) == (model == "list-append") else None
     if model == "total-queue" and "drain" not in calls:

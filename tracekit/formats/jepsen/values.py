@@ -76,7 +76,8 @@ def _micro_operations(source: Source, spans: Int64, rows: Bool) -> tuple[Int64, 
     counts = np.empty(len(spans), np.int64)
 
     def split(some: slice) -> list[Part]:
-        own, total = without(spans[some], ~rows[some]), -1
+        own = without(spans[some], ~rows[some])
+        total = -1
         room = max(1024, len(own))
         while total < 0:
             room *= 4
@@ -115,13 +116,17 @@ def independent(source: Source, spans: Int64, f: Column, process: NDArray[np.int
     values.
     - Completions have the same keys as their invocations.
     """
-    present, has_new = spans[:, 0] >= 0, np.empty(len(spans), np.bool_)
+    present = spans[:, 0] >= 0
+    has_new = np.empty(len(spans), np.bool_)
     cas = f.values == f.code("cas") if f.texts is not None else np.zeros(len(f), np.bool_)
     data = np.frombuffer(source.data, np.uint8)
 
     def split(some: slice) -> list[Part] | None:
-        own, have, is_cas = spans[some], present[some], cas[some] & present[some]
-        counts, parts = np.empty(len(own), np.int64), np.empty((3 * len(own), 2), np.int64)
+        own = spans[some]
+        have = present[some]
+        is_cas = cas[some] & present[some]
+        counts = np.empty(len(own), np.int64)
+        parts = np.empty((3 * len(own), 2), np.int64)
         source.kernel.members(source.data, source.json, own, counts, parts, source.stack)
         has_new[some] = counts == 3
         if (have & (counts != 2) & ~(is_cas & has_new[some])).any():
@@ -139,7 +144,8 @@ def independent(source: Source, spans: Int64, f: Column, process: NDArray[np.int
     keys, values, new = (JsonColumn(parts) for parts in zip(*splits, strict=True))
     if (present & (keys.kind == NULL)).any() or not (present & (cas | (invoke & (values.kind == NULL)))).any():
         return None
-    key, open_row = keys.key(), np.full(int(process.max()) + 2, -1)
+    key = keys.key()
+    open_row = np.full(int(process.max()) + 2, -1)
     agree = source.kernel.keys_agree(process, invoke, present, key.values.astype(np.int64, copy=False), open_row)
     return Split(key, values, new, has_new) if agree else None
 
@@ -148,12 +154,16 @@ def pair_values(values: Column, new: JsonColumn, both: Bool) -> Column:
     """Returns the values as canonical JSON, with ``[old,new]`` in the rows that have both."""
     if not both.any():
         return values
-    (old_texts, old), (new_texts, codes) = _as_texts(values), _as_texts(new.column())
-    firsts, seconds = old[both], codes[both]
+    old_texts, old = _as_texts(values)
+    new_texts, codes = _as_texts(new.column())
+    firsts = old[both]
+    seconds = codes[both]
     distinct, which = factorize(combine_codes(firsts, seconds))
     example = np.empty(len(distinct), np.int64)
     example[which] = np.arange(len(which))
-    old_texts, new_texts = [*old_texts, "null"], [*new_texts, "null"]  # the code -1 selects the last
+    # the code -1 selects the last
+    old_texts = [*old_texts, "null"]
+    new_texts = [*new_texts, "null"]
     pairs = zip(firsts[example].tolist(), seconds[example].tolist(), strict=True)
     old[both] = len(old_texts) + which
     return coded([*old_texts, *(f"[{old_texts[a]},{new_texts[b]}]" for a, b in pairs)], old)

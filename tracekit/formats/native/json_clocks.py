@@ -169,7 +169,8 @@ class Clocks:
         parts = parallel_map(lambda group: _as_lists(group, place, at), groups)
         offsets = np.cumsum(np.concatenate([[0], *(lengths for lengths, _ in parts)]))
         kind = np.result_type(np.int32, *{values.dtype for _, values in parts})
-        values, present = np.concatenate([v for _, v in parts], dtype=kind), np.concatenate([m.present for m in maps])
+        values = np.concatenate([v for _, v in parts], dtype=kind)
+        present = np.concatenate([m.present for m in maps])
         return ListColumn(offsets, Column(values), None if present.all() else present)
 
     def _name_components(self, lists: pa.Array, components: Sequence[str], start: int) -> _Maps:

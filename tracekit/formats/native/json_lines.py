@@ -12,7 +12,8 @@ from tracekit.formats.pieces import Piece
 from tracekit.formats.tables.json_cells import Cells
 from tracekit.formats.tables.json_rows import parse_lines, repeated_keys, split_records
 
-DECLARES, COMPLETE = "tracekit.", "tracekit.complete"
+DECLARES = "tracekit."
+COMPLETE = "tracekit.complete"
 
 
 class Lines(NamedTuple):

@@ -48,7 +48,8 @@ ARROW: Mapping[str, pa.DataType] = {
 EMPTY = pa.list_(pa.null())
 """The type of a batch of empty lists. It takes its member type from the other batches."""
 
-LOW, HIGH = -(2**63), 2**63 - 1
+LOW = -(2**63)
+HIGH = 2**63 - 1
 NOT_FINITE = {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}
 """The strings that stand for floats which JSON cannot express."""
 
@@ -107,7 +108,8 @@ class Values:
 
     def convert(self, cells: Cells) -> Batch | None:
         """Converts values as `add` would, without changing anything. Returns None for bad values and rare mixes."""
-        want, kinds = self.want, cells.kinds
+        want = self.want
+        kinds = cells.kinds
         if isinstance(want, str) and want in ARROW:
             array = _in_bulk(cells, want)
             return None if array is None else Batch(array)
@@ -199,7 +201,8 @@ class Objects:
         self.lengths: list[Int64] = [np.zeros(1, np.int64)]
         self.present: list[Bool] = [np.zeros(0, np.bool_)]
         self.members = {name: Values(want, self._bad_member) for name, want in members.items()}
-        self._first_step, self._ends = 0, self.lengths[0]
+        self._first_step = 0
+        self._ends = self.lengths[0]
 
     def _bad_member(self, place: int, value: Any) -> None:
         """Reports a value in the latest batch."""

@@ -176,7 +176,8 @@ class _Log:
 
     def _first_declarations(self, piece: Piece) -> Mapping[str, Want]:
         """Returns the types in the first line, so that pieces can be converted before it is their turn."""
-        metadata, line = Metadata(str(self.path), Rejects("")), piece.data[: piece.data.find(b"\n") + 1]
+        metadata = Metadata(str(self.path), Rejects(""))
+        line = piece.data[: piece.data.find(b"\n") + 1]
         row = parse_object(line) if self._size() >= json_cells.BULK_FROM else None
         if row is not None and is_header(row):
             with suppress(TracekitError):  # It is raised again when the line is read.
@@ -239,7 +240,8 @@ class _Log:
         """
         if self.torn is None:
             return
-        (number, line), self.torn = self.torn, None
+        number, line = self.torn
+        self.torn = None
         if line.lstrip().startswith(b"{") and too_deep(text := line.decode("utf-8", "replace")):  # It may be whole.
             self.rejects.add(number, TOO_DEEP, text)
             return
@@ -252,7 +254,8 @@ class _Log:
         self, numbers: Int64, names: Iterable[str], values: Callable[[str], list[Any]], converted: Converted
     ) -> None:
         """Adds a batch of events, given their lines and fields. values: parses a field that is not converted."""
-        done, self.count = self.count, self.count + len(numbers)
+        done = self.count
+        self.count = self.count + len(numbers)
         self.lines.append(numbers)
         self.starts.append(done)
         for name in names:
@@ -292,7 +295,8 @@ class _Log:
 
     def trace(self) -> NativeLog:
         """Builds the trace."""
-        metadata, at = self.metadata, str(self.path)
+        metadata = self.metadata
+        at = str(self.path)
         names = list(dict.fromkeys((*metadata.columns, "process", "kind", *self.fields)))
         clocks = {name: field for name in VECTORS if isinstance(field := self.fields.pop(name, None), Clocks)}
         names = [name for name in names if name not in clocks]

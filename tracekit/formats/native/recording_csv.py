@@ -189,7 +189,8 @@ def _read_rows(text: Text, header: Header, fields: dict[str, Field], rejects: Le
         pairs = zip(fields.values(), columns, strict=True)
         return [(cells, _convert(field, cells, text.size)) for field, cells in pairs], lines, odd
 
-    numbers, others = [], []
+    numbers = []
+    others = []
     for columns, lines, odd in parallel_stream(split, text.pieces(between_rows(header))):
         numbers.append(narrow(lines))
         others.append(odd)
@@ -286,7 +287,8 @@ def _column(fields: dict[str, Field], size: int, name: str) -> AnyColumn:
     """Builds the column of a field, and lets go of its batches."""
     field = fields.pop(name)
     assert not isinstance(field, Clocks), "clocks need their components"
-    column, kind = field.column(), _type(name)
+    column = field.column()
+    kind = _type(name)
     if kind not in (None, Type.TEXT_OR_INT) or not isinstance(column, Column) or not column.texts:
         return column
     texts = column.texts if column.valid is None else pa.concat_arrays([column.texts, pa.nulls(1, pa.string())])

@@ -247,7 +247,8 @@ def _lines_of_rows(piece: Piece, header: Header, above: int, start: int, rows: i
 
     above, start: the lines and bytes before the first row.
     """
-    spans, first = np.empty((rows, 2), np.int64), piece.line + above
+    spans = np.empty((rows, 2), np.int64)
+    first = piece.line + above
     shares_lines = b"\r" in piece.data and piece.data.count(b"\r") > piece.data.count(b"\r\n")
     if rows == piece.lines - above and not shares_lines:  # Then no line is left to be blank or to continue a row.
         return np.arange(first, first + rows), spans[:0]

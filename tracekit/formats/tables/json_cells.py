@@ -40,13 +40,17 @@ class JsonText:
 
     def objects(self, spans: Int64) -> Members | None:
         """Splits the objects in some byte ranges. Returns None if they have too many keys, or spell one in two ways."""
-        rows, room, known = len(spans), 8, -1
+        rows = len(spans)
+        room = 8
+        known = -1
         while known < 0:
             room *= 2
             if room * rows > MAX_CELLS:
                 return None
-            keys, good = np.zeros((room + 1, 5), np.int64), np.empty(rows, np.bool_)
-            kind, cells = np.zeros((room, rows), np.int8), np.empty((room, rows, 3), np.int64)
+            keys = np.zeros((room + 1, 5), np.int64)
+            good = np.empty(rows, np.bool_)
+            kind = np.zeros((room, rows), np.int8)
+            cells = np.empty((room, rows, 3), np.int64)
             known = self.kernel.members(self.data, self.source.words, spans, self.source.stack, keys, good, kind, cells)
         if not good.all():
             kind[:known, ~good] = ABSENT
@@ -56,7 +60,9 @@ class JsonText:
     def values(self, spans: Int64, listed: bool) -> tuple[Int64, Int8, Int64]:
         """Returns what the kernel `elements` finds."""
         room = len(spans) + (int((spans[:, 1] - spans[:, 0]).sum()) // 2 if listed else 0)
-        counts, kind, cells = np.empty(len(spans), np.int64), np.empty(room, np.int8), np.empty((room, 3), np.int64)
+        counts = np.empty(len(spans), np.int64)
+        kind = np.empty(room, np.int8)
+        cells = np.empty((room, 3), np.int64)
         total = self.kernel.elements(self.data, spans, self.source.stack, int(listed), counts, kind, cells)
         return counts, kind[:total], cells[:total]
 
@@ -125,7 +131,9 @@ class Cells(NamedTuple):
     def spans(self) -> Int64:
         """A copy of the values' byte ranges."""
         spans = np.empty((len(self.cells), 2), np.int64)
-        spans[:, 0], spans[:, 1] = self.cells[:, 0], self.cells[:, 1]  # several times as fast as copying both at once
+        # several times as fast as copying both at once
+        spans[:, 0] = self.cells[:, 0]
+        spans[:, 1] = self.cells[:, 1]
         return spans
 
     def spread(self, values: NDArray[Any]) -> NDArray[Any]:
@@ -156,7 +164,8 @@ class Cells(NamedTuple):
 
     def strings(self) -> pa.DictionaryArray:
         """Converts strings, and spells any integers among them."""
-        spans, is_string = self.spans, self.kind == STRING
+        spans = self.spans
+        is_string = self.kind == STRING
         spans[:, 0] += is_string
         spans[:, 1] -= is_string
         return self.coded(self.text.source.gather(spans), unescape)

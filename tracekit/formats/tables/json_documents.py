@@ -84,7 +84,8 @@ def _pieces(text: str, position: int, names: Collection[str], *, one_array: bool
         if start == len(text):
             return
         if _OPENS_ARRAY.match(text, start) or (depth and text[start] == "]"):
-            depth, position = depth + (1 if text[start] == "[" else -1), start + 1
+            depth = depth + (1 if text[start] == "[" else -1)
+            position = start + 1
             continue
         try:
             if not depth and text[start] != "{":
@@ -135,5 +136,6 @@ def _keys_of_only_array(whole: Any) -> set[str]:
         lists = [v for v in whole.values() if isinstance(v, list) and v and all(isinstance(row, dict) for row in v)]
         if len(lists) != 1:
             break
-        keys, whole = {key for row in lists[0] for key in row}, lists[0][0] if len(lists[0]) == 1 else None
+        keys = {key for row in lists[0] for key in row}
+        whole = lists[0][0] if len(lists[0]) == 1 else None
     return keys

@@ -15,8 +15,10 @@ from tracekit.trace.columns import AnyColumn, Column, from_arrow
 from tracekit.trace.schema import FIELD
 from tracekit.vocabulary import vocabularies
 
-MIN_COLUMNS, MAX_COLUMNS, MAX_CELLS = 64, 1000, 1 << 26
-"""Every column costs a few bytes per event, so only the most frequent attributes that fit `MAX_CELLS` are kept."""
+# Every column costs a few bytes per event, so only the most frequent attributes that fit `MAX_CELLS` are kept.
+MIN_COLUMNS = 64
+MAX_COLUMNS = 1000
+MAX_CELLS = 1 << 26
 PREFIX = "span.attribute."
 TYPES = (pa.int64(), pa.float64(), pa.bool_(), pa.string())
 
@@ -68,7 +70,8 @@ class Attributes:
         there = where >= 0
         values = np.full(events, -1 if column.texts is not None else 0, column.values.dtype)
         valid = np.zeros(events, np.bool_)
-        values[where[there]], valid[where[there]] = column.values[there], column.present[there]
+        values[where[there]] = column.values[there]
+        valid[where[there]] = column.present[there]
         return Column(values, valid, column.texts)
 
 

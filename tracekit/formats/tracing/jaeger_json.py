@@ -79,7 +79,8 @@ def _tags(value: dict[str, Any]) -> dict[str, Any]:
 
 
 def _add(spans: Spans, records: Records, owners: defaultdict[tuple[int, str], int]) -> None:
-    values, first = records.values, spans.count
+    values = records.values
+    first = spans.count
     tags = [_tags(value) for value in values]
     parents = []
     for k, value in enumerate(values, first):

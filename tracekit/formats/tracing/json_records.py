@@ -25,9 +25,11 @@ from tracekit.kernels.engine import kernels
 from tracekit.kernels.json_records import DOCUMENT, LINE, PLACE, TORN
 from tracekit.trace.trace import NO_EVENT
 
-BLOCK, BATCH = 1 << 22, 1 << 16
-"""Bytes read at once, and bytes parsed at once. A batch that fits the processor's cache parses five times as fast."""
-TRUNCATED, NOT_JSON = "the document is cut off", "not JSON"
+# Bytes read at once, and bytes parsed at once. A batch that fits the processor's cache parses five times as fast.
+BLOCK = 1 << 22
+BATCH = 1 << 16
+TRUNCATED = "the document is cut off"
+NOT_JSON = "not JSON"
 STRAY = "a record outside the lists that the format defines"
 SPAN_KEYS = (b'"spanId"', b'"spanID"', b'"span_id"', b'"traceId"')
 OTHER_SIGNALS = ("resourceMetrics", "resourceLogs", "resourceProfiles", "resource_metrics", "resource_logs")
@@ -87,7 +89,8 @@ def read_batches(
     """
     reader = _Reader(key.encode(), document, rejects, may_be_unclosed)
     with closing(open_stream(path)) as stream:
-        text, size = read_block(stream, block, path), block
+        text = read_block(stream, block, path)
+        size = block
         reader.by_line = _is_by_line(text)
         while text:
             rest = reader.take(text)
@@ -108,7 +111,9 @@ class _Reader:
         self, key: bytes, document: Callable[[Any, int], object], rejects: Rejects, may_be_unclosed: bool
     ) -> None:
         self.key = np.frombuffer(key, np.uint8)
-        self.document, self.rejects, self.may_be_unclosed = document, rejects, may_be_unclosed
+        self.document = document
+        self.rejects = rejects
+        self.may_be_unclosed = may_be_unclosed
         self.marks = (b'"ph"',) if may_be_unclosed or key == b"traceEvents" else SPAN_KEYS
         self.by_line = False
         self.state = np.zeros(6, np.int64)
@@ -121,7 +126,8 @@ class _Reader:
     def take(self, text: bytes) -> bytes:
         """Scans more text, and returns the tail that must be scanned again with the next block."""
         # Allocating for the worst case is free, because pages that are never written are never mapped.
-        runs, lines = np.empty((len(text) + 2, 3), np.int64), np.empty(len(text) // 2 + 1, np.int64)
+        runs = np.empty((len(text) + 2, 3), np.int64)
+        lines = np.empty(len(text) // 2 + 1, np.int64)
         self.state[PLACE] = 0
         kernel = kernels("json_records", work=len(text)).record_runs
         run_count = kernel(
@@ -146,13 +152,17 @@ class _Reader:
 
     def _close(self, torn: bool = False) -> None:
         """Ends the current document. `torn` means that it is incomplete."""
-        text, line, safe = bytes(self.around), self.line, self.safe
+        text = bytes(self.around)
+        line = self.line
+        safe = self.safe
         self.line += text.count(b"\n")
         self.around.clear()
         self.safe = 0
         if self.by_line:  # earlier lines are not part of the document
             start = text.rstrip().rfind(b"\n") + 1
-            before, text, safe = text[:start], text[start:], safe - start
+            before = text[:start]
+            text = text[start:]
+            safe = safe - start
             for number, noise in numbered_lines(before, first=line):
                 if noise.strip():
                     self._skip_text(number, noise.decode("utf-8", "replace"))
@@ -201,12 +211,14 @@ class _Reader:
 
     def parse_waiting(self, parse: Callable[[bytes], T | None], batch: int, last: bool = False) -> Iterator[Batch[T]]:
         """Parses the waiting runs in full batches. With `last`, also parses the remainder."""
-        first, size = 0, 0
+        first = 0
+        size = 0
         for k, (piece, _, _) in enumerate(self.waiting, 1):
             size += len(piece)
             if size >= batch or (last and k == len(self.waiting)):
                 yield self._parse_runs(self.waiting[first:k], parse)
-                first, size = k, 0
+                first = k
+                size = 0
         self.waiting = self.waiting[first:]
 
     def _parse_runs(
@@ -220,7 +232,9 @@ class _Reader:
             texts = [text for piece, _, lines in runs for text in _split_records(piece, len(lines))]
             good = np.array([text is not None for text in texts], np.bool_)
             self.rejects.add_many(line[~good].tolist(), NOT_JSON, lambda k: "")
-            values, run, line = parse(b"[%b]" % b",".join(filter(None, texts))), run[good], line[good]
+            values = parse(b"[%b]" % b",".join(filter(None, texts)))
+            run = run[good]
+            line = line[good]
             assert values is not None, "each record is JSON"
         return Batch(values, run, line)
 
@@ -228,7 +242,9 @@ class _Reader:
 def _split_records(piece: bytes, records: int) -> list[bytes | None]:
     """Splits a run into records. An invalid record is None, and all are if their boundaries are unclear."""
     count = piece.count(b"}")
-    runs, lines, state = np.empty((2 * count + 2, 3), np.int64), np.empty(count + 1, np.int64), np.zeros(6, np.int64)
+    runs = np.empty((2 * count + 2, 3), np.int64)
+    lines = np.empty(count + 1, np.int64)
+    state = np.zeros(6, np.int64)
     text = b"[" + piece + b"]"
     kernel = kernels("json_records", work=len(text)).record_runs
     run_count = kernel(np.frombuffer(text, np.uint8), np.empty(0, np.uint8), 0, 0, state, runs, lines)

@@ -32,7 +32,9 @@ class ProtobufMessages:
     """Messages that the protobuf library has validated. A column has a row per message, null if it is absent."""
 
     def __init__(self, data: bytes, starts: Int64, stops: Int64) -> None:
-        self.data, self.starts, self.stops = data, starts, stops
+        self.data = data
+        self.starts = starts
+        self.stops = stops
         table = np.empty((4, int((stops - starts).sum()) // 2), np.int64)
         self.table = table[:, : kernels("fields", work=len(data)).protobuf_fields(data, starts, stops, table)]
 
@@ -61,7 +63,8 @@ class ProtobufMessages:
     def ids(self, field: Field) -> pa.Array:
         """Returns a bytes field in hexadecimal."""
         owners, starts, stops = self._find(field)
-        digits, sizes = binascii.hexlify(_slices(self.data, starts, stops).buffers()[2]), 2 * (stops - starts)
+        digits = binascii.hexlify(_slices(self.data, starts, stops).buffers()[2])
+        sizes = 2 * (stops - starts)
         ends = np.cumsum(sizes)
         return spread(_slices(digits, ends - sizes, ends), owners, len(self))
 
@@ -70,8 +73,11 @@ class JsonMessages:
     """The same interface for JSON objects. They are the given `rows` of a table of all fields in the text."""
 
     def __init__(self, data: bytes, table: Int64, rows: Int64) -> None:
-        self.data, self.table, self.bytes = data, table, np.frombuffer(data, np.uint8)
-        self.starts, self.stops = table[START][rows], table[STOP][rows]
+        self.data = data
+        self.table = table
+        self.bytes = np.frombuffer(data, np.uint8)
+        self.starts = table[START][rows]
+        self.stops = table[STOP][rows]
         self.place = np.full(table.shape[1] + 1, -1, np.int32)
         self.place[rows] = np.arange(len(rows))
 
@@ -94,7 +100,8 @@ class JsonMessages:
     def _find(self, field: Field, first: bytes) -> tuple[Int64, Int64]:
         """Returns the owners and rows of the field's values that start with one of the characters in `first`."""
         rows = np.flatnonzero(self.table[KEY] == name_hash(field.name.encode(), 0, len(field.name)))
-        owners, wanted = self.place[self.table[OWNER][rows]], isin(np.arange(256), list(first))
+        owners = self.place[self.table[OWNER][rows]]
+        wanted = isin(np.arange(256), list(first))
         fits = (owners >= 0) & wanted[self.bytes[self.table[START][rows]]]
         return owners[fits].astype(np.int64), rows[fits]
 

@@ -23,13 +23,23 @@ from tracekit.formats.tracing.spans import NO_TIME, Spans
 from tracekit.order.spans import SpanKind
 from tracekit.trace.columns import numbers_of
 
-TRACE, ID, PARENT, NAME = Field("traceId", 1), Field("spanId", 2), Field("parentSpanId", 4), Field("name", 5)
+TRACE = Field("traceId", 1)
+ID = Field("spanId", 2)
+PARENT = Field("parentSpanId", 4)
+NAME = Field("name", 5)
 STATE = Field("traceState", 3)
 KIND = Field("kind", 6, {f"SPAN_KIND_{kind.name}": int(kind) for kind in SpanKind})
-START, END = Field("startTimeUnixNano", 7), Field("endTimeUnixNano", 8)
-ATTRIBUTES, LINKS, STATUS = Field("attributes", 9), Field("links", 13), Field("status", 15)
-MESSAGE, CODE = Field("message", 2), Field("code", 3, {"STATUS_CODE_OK": 1, "STATUS_CODE_ERROR": 2})
-KEY, VALUE, STRING, INTEGER = Field("key", 1), Field("value", 2), Field("stringValue", 1), Field("intValue", 3)
+START = Field("startTimeUnixNano", 7)
+END = Field("endTimeUnixNano", 8)
+ATTRIBUTES = Field("attributes", 9)
+LINKS = Field("links", 13)
+STATUS = Field("status", 15)
+MESSAGE = Field("message", 2)
+CODE = Field("code", 3, {"STATUS_CODE_OK": 1, "STATUS_CODE_ERROR": 2})
+KEY = Field("key", 1)
+VALUE = Field("value", 2)
+STRING = Field("stringValue", 1)
+INTEGER = Field("intValue", 3)
 INSTANCE = ("service.instance.id", "k8s.pod.name", "container.id", "host.name")
 """The resource attributes that tell instances of a service apart. The first one present is used."""
 BATCH = 1 << 21
@@ -78,8 +88,10 @@ def add_spans(spans: Spans, batch: Messages, place: Int64, line: Int64, decode: 
 def _add_attributes(spans: Spans, batch: Messages, decode: Callable[[bytes], Any]) -> None:
     owners, pairs = batch.children(ATTRIBUTES)
     which, values = pairs.children(VALUE)
-    owners, names = spans.count + owners[which], pairs.texts(KEY).take(which).dictionary_encode()
-    codes, usual = numbers_of(names.indices.fill_null(-1)), (values.texts(STRING), values.integers(INTEGER))
+    owners = spans.count + owners[which]
+    names = pairs.texts(KEY).take(which).dictionary_encode()
+    codes = numbers_of(names.indices.fill_null(-1))
+    usual = (values.texts(STRING), values.integers(INTEGER))
     order = order_by(codes)
     _, *groups = np.split(order, np.searchsorted(codes[order], np.arange(len(names.dictionary))))
     for name, rows in zip(names.dictionary.to_pylist(), groups, strict=True):

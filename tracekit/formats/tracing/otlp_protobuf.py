@@ -31,10 +31,14 @@ if TYPE_CHECKING:
 
 NAME = "otlp-protobuf"
 EXAMPLE = "the body of a POST to /v1/traces"
-RESOURCE_SPANS, RESOURCE, SCOPE_SPANS, SPANS = 1, 1, 2, 2
-"""Field numbers: one of a request, two of ResourceSpans, and one of ScopeSpans."""
-PIECE, MAX_SPAN = 1 << 20, 1 << 28
-"""Bytes of spans parsed at once, and the size above which a single span's length is considered damaged."""
+# Field numbers: one of a request, two of ResourceSpans, and one of ScopeSpans.
+RESOURCE_SPANS = 1
+RESOURCE = 1
+SCOPE_SPANS = 2
+SPANS = 2
+# Bytes of spans parsed at once, and the size above which a single span's length is considered damaged.
+PIECE = 1 << 20
+MAX_SPAN = 1 << 28
 DAMAGED = "the protobuf message at this byte is damaged"
 LOSS = "tracekit.spans_lost"
 """The attribute of an empty resource, with which tracekit's receiver notes that it has refused spans."""
@@ -73,7 +77,9 @@ class _Reader:
     """Walks through requests, resources and scopes, and collects their spans."""
 
     def __init__(self, stream: IO[bytes], path: Path, spans: Spans) -> None:
-        self.stream, self.path, self.spans = stream, path, spans
+        self.stream = stream
+        self.path = path
+        self.spans = spans
         self.offset = 0
         self.places: list[int] = []  # one per resource, which may be written after its spans
         self.waiting = bytearray()  # concatenated scopes parse as one scope with all their spans
@@ -136,7 +142,8 @@ class _Reader:
         """Yields the number and size of each field of a message, and skips whatever the caller does not read."""
         end = self.offset + length
         while self.offset < end:
-            tag, size = self._varint(), self._varint()
+            tag = self._varint()
+            size = self._varint()
             after = self.offset + size
             if tag & 7 != 2 or after > end:  # all fields of the outer messages are length-delimited
                 raise _Damaged
@@ -185,9 +192,11 @@ class _Reader:
 
         scope = ProtobufMessages(bytes(self.waiting), np.array([0]), np.array([len(self.waiting)]))
         _, batch = scope.children(Field("spans", SPANS))
-        place, line = np.array(self.owners, np.int64), np.full(len(batch), -1)
+        place = np.array(self.owners, np.int64)
+        line = np.full(len(batch), -1)
         add_spans(self.spans, batch, place, line, lambda data: _value(AnyValue.FromString(data)))
-        self.waiting, self.owners = bytearray(), []
+        self.waiting = bytearray()
+        self.owners = []
 
 
 def _as_field(number: int, data: bytes) -> bytes:

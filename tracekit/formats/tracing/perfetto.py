@@ -72,7 +72,8 @@ def read(path: Path) -> list[Trace]:
     """
     with open_stream(path) as stream:
         head = read_block(stream, 4096, path)
-    log, bare = _Log(Rejects(path.name)), head.lstrip().startswith(b"[")
+    log = _Log(Rejects(path.name))
+    bare = head.lstrip().startswith(b"[")
     with collector_paused():
         key = "" if bare else "traceEvents"  # the format allows a bare list that is never closed
         for records in read_records(path, key, lambda value, line: None, log.rejects, may_be_unclosed=bare):
@@ -111,13 +112,16 @@ class _Log:
         self.entries.append(np.array(entries, ENTRY))
 
     def _entries(self, event: dict[str, Any], line: int) -> list[tuple[int, ...]]:
-        phase, name, where = event.get("ph", "M"), event.get("name", ""), (event.get("pid", 0), event.get("tid", 0))
+        phase = event.get("ph", "M")
+        name = event.get("name", "")
+        where = (event.get("pid", 0), event.get("tid", 0))
         if phase == "M" and name in ("process_name", "thread_name"):
             self.labels[where if name == "thread_name" else where[0]] = str(event["args"]["name"])
         if phase not in PHASES:
             self.skipped += phase != "M"
             return []
-        time, length = _nanoseconds(event["ts"]), _nanoseconds(event.get("dur", -1))
+        time = _nanoseconds(event["ts"])
+        length = _nanoseconds(event.get("dur", -1))
         # Flows attach only to slices, so writers draw an instant as the shortest possible slice.
         parts = (INSTANT,) if phase == "X" and 0 <= length <= 1 else PHASES[phase]
         flow = -1
@@ -128,14 +132,17 @@ class _Log:
         elif "bind_id" in event:
             flow = self.flows[event["bind_id"],]
             parts += (IN,) * bool(event.get("flow_in")) + (OUT,) * bool(event.get("flow_out"))
-        label, end = self.names[VERBS.get(phase, "") + name], time + length if length >= 0 else OPEN_END
+        label = self.names[VERBS.get(phase, "") + name]
+        end = time + length if length >= 0 else OPEN_END
         return [(what, self.threads[where], time, end, label, flow, line) for what in parts]
 
     def processes(self) -> list[str]:
         """Names each thread, as in ``Browser/IO``. Threads that would share a name get their ids appended."""
-        names, users = [], defaultdict[str, int](int)
+        names = []
+        users = defaultdict[str, int](int)
         for pid, tid in self.threads:
-            process, thread = self.labels.get(pid) or str(pid), self.labels.get((pid, tid)) or str(tid)
+            process = self.labels.get(pid) or str(pid)
+            thread = self.labels.get((pid, tid)) or str(tid)
             names.append(process if process == thread else f"{process}/{thread}")
             users[names[-1]] += 1
         return [
@@ -163,7 +170,8 @@ class _Slices:
         loops = kernels("lanes", work=len(entries))
         halves = entries[isin(entries["what"], (BEGIN, END))]
         halves = halves[order_by(halves["thread"], halves["time"])]
-        opens, close = halves["what"] == BEGIN, np.full(len(halves), -1)
+        opens = halves["what"] == BEGIN
+        close = np.full(len(halves), -1)
         loops.brackets(halves["thread"].copy(), opens, close, np.empty_like(close))
         halves["end"] = np.where(close >= 0, halves["time"][close], OPEN_END)
         slices = np.concatenate([entries[entries["what"] == SLICE], halves[opens]])
@@ -175,7 +183,8 @@ class _Slices:
 
 def _events(entries: Any, slices: _Slices) -> tuple[Any, Int64]:
     """Returns all events as `ENTRY` records in time order, and the slice that each starts or ends, or -1."""
-    points, begins = entries[entries["what"] >= INSTANT], slices.entries.copy()
+    points = entries[entries["what"] >= INSTANT]
+    begins = slices.entries.copy()
     ended = np.flatnonzero(begins["end"] < OPEN_END)[::-1]  # inner slices end first
     ends = begins[ended]
     # At equal times, slices end, then slices start, then a thread's other events follow in file order, and empty slices
@@ -192,19 +201,27 @@ def _flows(events: Any) -> tuple[Int64, Int64]:
     """Returns the rows of sends and receives. Ids are reused, so a flow comes from the latest start with its id."""
     rows = np.flatnonzero(events["what"] >= OUT)
     rows = rows[order_by(events["flow"][rows])]
-    out, flow = events["what"][rows] == OUT, events["flow"][rows]
+    out = events["what"][rows] == OUT
+    flow = events["flow"][rows]
     joined = out[:-1] & ~out[1:] & (flow[:-1] == flow[1:])
     return rows[:-1][joined], rows[1:][joined]
 
 
 def _trace(path: Path, log: _Log, entries: Any) -> Trace:
-    slices, processes, names = _Slices.of(entries), log.processes(), list(log.names)
+    slices = _Slices.of(entries)
+    processes = log.processes()
+    names = list(log.names)
     events, span = _events(entries, slices)
     sends, receives = _flows(events)
-    kind, message, peer = np.zeros(len(events), np.int64), np.full(len(events), -1), np.full(len(events), -1)
+    kind = np.zeros(len(events), np.int64)
+    message = np.full(len(events), -1)
+    peer = np.full(len(events), -1)
     for rows, way, others in ((sends, Kind.SEND, receives), (receives, Kind.RECEIVE, sends)):
-        kind[rows], message[rows], peer[rows] = way, np.arange(len(rows)), events["thread"][others]
-    begins, ends = events["what"] == BEGIN, events["what"] == END
+        kind[rows] = way
+        message[rows] = np.arange(len(rows))
+        peer[rows] = events["thread"][others]
+    begins = events["what"] == BEGIN
+    ends = events["what"] == END
     columns: dict[str, AnyColumn] = {
         "process": coded(processes, events["thread"]),
         "kind": coded([kind.label for kind in Kind], kind),

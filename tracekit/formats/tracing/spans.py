@@ -35,12 +35,14 @@ from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-TEXTS, TIMES = ("trace", "id", "parent", "name", "error"), ("start", "end")
+TEXTS = ("trace", "id", "parent", "name", "error")
+TIMES = ("start", "end")
 CODES = ("kind", "failed", "place", "line")
 IDS = ("trace", "id", "parent")
 START, END, SEND, RECEIVE = range(4)
 NAMES = ("span.start", "span.end", "span.send", "span.receive")
-MAX_TIME, NO_TIME = 1 << 62, -1
+MAX_TIME = 1 << 62
+NO_TIME = -1
 YEAR_NS = 365 * 86400 * 10**9
 UNKNOWN_SERVICE = "unknown_service"
 PACKED = 1 << 11
@@ -105,7 +107,8 @@ class Spans:
 
     def pack(self) -> None:
         """Converts the added spans to arrays, which take less memory."""
-        waiting, self.waiting = self.waiting, {name: [] for name in self.waiting}
+        waiting = self.waiting
+        self.waiting = {name: [] for name in self.waiting}
         numbers = {name: np.array(waiting[name], np.int64) for name in CODES}
         self.add_columns(
             {name: texts(waiting[name]) for name in TEXTS}, numbers | {n: times(waiting[n]) for n in TIMES}
@@ -133,7 +136,8 @@ class Spans:
     def trace(self, path: Path, format: str, reader: str = "") -> Trace:
         """Returns all spans as one execution, and skips those without an id or a start. O(n log n)."""
         self.pack()
-        ids, rows = _text(self.texts.pop("id") + self.texts.pop("parent")), np.arange(self.count)
+        ids = _text(self.texts.pop("id") + self.texts.pop("parent"))
+        rows = np.arange(self.count)
         text = {name: _text(self.texts.pop(name)) for name in list(self.texts)}
         text |= {"id": ids.take(rows), "parent": ids.take(self.count + rows)}  # equal ids get equal codes
         text["source"] = _text(self.sources) if self.sources else constant(path.name, self.count)
@@ -220,7 +224,9 @@ class _TraceMaker:
     """Builds a trace from the collected spans."""
 
     def __init__(self, spans: Spans, text: dict[str, Column], numbers: dict[str, Int64]) -> None:
-        self.spans, self.text, self.number = spans, text, numbers
+        self.spans = spans
+        self.text = text
+        self.number = numbers
         self.inferred: list[str] = []
         self.repeated = 0
         self.kept = self._usable()
@@ -230,11 +236,14 @@ class _TraceMaker:
             text["parent"].values[self.kept].astype(np.int64), kind[self.kept], numbers["place"][self.kept],
         )  # fmt: skip
         self._drop_duplicates()
-        self.start, self.end = numbers["start"][self.kept], numbers["end"][self.kept]
+        self.start = numbers["start"][self.kept]
+        self.end = numbers["end"][self.kept]
 
     def _usable(self) -> Int64:
         """Returns the spans that have an id and a start. Among dates, the time 0 stands for a missing one."""
-        lines, start, rejects = self.number["line"], self.number["start"], self.spans.rejects
+        lines = self.number["line"]
+        start = self.number["start"]
+        rejects = self.spans.rejects
         good = np.ones(self.spans.count, np.bool_)
         for mask, why in (
             (~self.text["id"].present, "the span has no id"),
@@ -257,21 +266,25 @@ class _TraceMaker:
             self.repeated = int(again.sum())
             self.inferred.append(f"{count(self.repeated, 'span')} recorded more than once, counted once")
             first = np.sort(order[np.append(True, ~again)])
-            self.kept, f = self.kept[first], self.family
+            self.kept = self.kept[first]
+            f = self.family
             self.family = Family(f.trace[first], f.id[first], f.parent[first], f.kind[first], f.place[first])
 
     # Messages
 
     def _pairs(self) -> _Pairs:
         """Finds requests, their responses, and the messages that consumers received through parents or links."""
-        f, own = self.family, np.arange(len(self.family))
+        f = self.family
+        own = np.arange(len(self.family))
         called = own[f.is_remote]
         caller = f.caused_by[called]
         links = self._links()
-        sender, receiver = np.concatenate([caller, links[0]]), np.concatenate([called, links[1]])
+        sender = np.concatenate([caller, links[0]])
+        receiver = np.concatenate([called, links[1]])
         _, once = np.unique(sender * (len(f) + 1) + receiver, return_index=True)
         once.sort()
-        sender, receiver = sender[once], receiver[once]
+        sender = sender[once]
+        receiver = receiver[once]
         alone = np.bincount(caller, minlength=len(f))[caller] == 1
         both_end = (self.end[caller] >= 0) & (self.end[called] >= 0) & (self.end[called] <= self.end[caller])
         fits = self.end[called] - self.start[called] <= self.end[caller] - self.start[caller]
@@ -296,7 +309,8 @@ class _TraceMaker:
             _index_in(pc.ascii_lower(texts(names)), self.text[column].texts, -1)
             for names, column in ((trace, "trace"), (span, "id"))
         )  # fmt: skip
-        receiver, sender = place[np.array(owner, np.int64)], self.family.find(traces, ids)
+        receiver = place[np.array(owner, np.int64)]
+        sender = self.family.find(traces, ids)
         kind = self.family.kind
         carried = (receiver >= 0) & (sender >= 0) & (sender != receiver)
         carried &= (kind[sender] == SpanKind.PRODUCER) | (kind[receiver] == SpanKind.CONSUMER)
@@ -324,7 +338,8 @@ class _TraceMaker:
         time = np.stack([begin, finish], axis=1).ravel()
         tie_break = np.stack([np.ones(len(trees)), np.where(begin == finish, 2, 0)], axis=1).ravel()
         ends = order_by(time, tie_break)
-        owner, lane = self.family.place[trees], np.empty(len(trees), np.int64)
+        owner = self.family.place[trees]
+        lane = np.empty(len(trees), np.int64)
         free = np.full(len(self.spans.places), -1)
         lane_count = kernels("lanes", work=len(ends)).lanes(ends, owner, lane, free, np.full(len(trees), -1))
         whose = np.empty(lane_count, np.int64)
@@ -344,7 +359,8 @@ class _TraceMaker:
 
     def _rows(self, pairs: _Pairs) -> _Rows:
         """Returns the events of all spans in time order. At equal times, ends come before starts."""
-        n, end = len(self.family), np.flatnonzero(self.end >= 0)
+        n = len(self.family)
+        end = np.flatnonzero(self.end >= 0)
         asks = np.flatnonzero(~pairs.is_response)
         taken = asks[np.unique(pairs.receiver[asks], return_index=True)[1]]  # the one that a span's start receives
         takes = np.zeros(n, np.bool_)
@@ -352,14 +368,18 @@ class _TraceMaker:
         asked = asks[~takes[pairs.sender[asks]]]
         sent = asked[np.unique(pairs.sender[asked], return_index=True)[1]]  # the one that it sends, if it receives none
         back = np.flatnonzero(pairs.is_response)
-        kind, message, peer = np.full(2 * n, int(Kind.INTERNAL)), np.full(2 * n, -1), np.full(2 * n, -1)
+        kind = np.full(2 * n, int(Kind.INTERNAL))
+        message = np.full(2 * n, -1)
+        peer = np.full(2 * n, -1)
         for some, at, way, other in (
             (sent, pairs.sender[sent], Kind.SEND, pairs.receiver),
             (taken, pairs.receiver[taken], Kind.RECEIVE, pairs.sender),
             (back, n + pairs.sender[back], Kind.SEND, pairs.receiver),
             (back, n + pairs.receiver[back], Kind.RECEIVE, pairs.sender),
         ):
-            kind[at], message[at], peer[at] = way, some, other[some]
+            kind[at] = way
+            message[at] = some
+            peer[at] = other[some]
         some = np.concatenate([np.arange(n), n + end])
         sends, takes_more = (np.setdiff1d(asks, done, assume_unique=True) for done in (sent, taken))
         rows = _Rows(
@@ -387,7 +407,8 @@ class _TraceMaker:
             "span.duration_ns",
         )  # fmt: skip
         self.end[early] = NO_TIME
-        pairs, (names, lane) = self._pairs(), self._lanes()
+        pairs = self._pairs()
+        names, lane = self._lanes()
         rows = self._rows(pairs)
         trace = self._assemble(path, format, rows, names, lane)
         sends, receives = (rows.ends_of_messages(kind) for kind in (Kind.SEND, Kind.RECEIVE))
@@ -402,13 +423,17 @@ class _TraceMaker:
             f"{count(int(dropped.sum()), 'call')} with contradictory timestamps, not used to order events"
         )
         both = np.concatenate([sends[dropped], receives[dropped]])
-        rows.kind[both], rows.message[both], rows.peer[both] = Kind.INTERNAL, -1, -1
+        rows.kind[both] = Kind.INTERNAL
+        rows.message[both] = -1
+        rows.peer[both] = -1
         del trace, program  # avoid holding two traces in memory
         return self._assemble(path, format, rows, names, lane)
 
     def _assemble(self, path: Path, format: str, rows: _Rows, names: list[str], lane: Int64) -> Trace:
-        span, at = rows.span, self.kept[rows.span]
-        begins, ends = rows.what == START, rows.what == END
+        span = rows.span
+        at = self.kept[rows.span]
+        begins = rows.what == START
+        ends = rows.what == END
         failed = self.number["failed"][at]
         places = list(self.spans.places)
         columns: dict[str, AnyColumn] = {

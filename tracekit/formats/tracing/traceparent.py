@@ -45,7 +45,8 @@ from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import NO_CONTEXT, SetAsides, Trace
 
-NAME, SYSTEM = "traceparent", "W3C Trace Context"
+NAME = "traceparent"
+SYSTEM = "W3C Trace Context"
 EXAMPLE = "2026-03-01T10:00:00.120Z service=shop calling bank 00-5b8efff798038103d269b633813fc60c-eee19b7ec3c1b174-01"
 CONTEXT = r"\b(?:[0-9a-e][0-9a-f]|f[0-9a-e])-(?P<found>[0-9a-f]{32}-[0-9a-f]{16})-[0-9a-f]{2}\b"
 CLUES = Clues(
@@ -83,14 +84,16 @@ def read(path: Path) -> list[Trace]:
     TracekitError: TK101 or TK202 if the file cannot be read, TK201 if no line has a traceparent.
     """
     data = strip_colours(read_bytes(path))
-    rejects, (numbers, every) = Ledger(path.name, NAME, data), split_lines(data)
+    rejects = Ledger(path.name, NAME, data)
+    numbers, every = split_lines(data)
     context = _find(every, CONTEXT)
     valid = numbers_of(pc.invert(pc.match_substring_regex(context, "^0+-|-0+$")).fill_null(False))
     if not valid.any():
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
     others = np.flatnonzero(~valid)
     rejects.add_many(numbers[others].tolist(), NO_CONTEXT, lambda k: every[int(others[k])].as_py())
-    lines, context = every.filter(valid).cast(pa.string()), context.filter(valid)
+    lines = every.filter(valid).cast(pa.string())
+    context = context.filter(valid)
     rest = pc.replace_substring_regex(lines, rf"{PROCESSES[0]}|{ISO}|\s*(?:traceparent[=:] ?)?{CONTEXT}", "")
     table = pa.table({
         "process": pc.coalesce(*(_find(lines, pattern) for pattern in PROCESSES), path.name.split(".")[0] or path.name),
@@ -165,8 +168,11 @@ def _trace(table: pa.Table, path: str, set_aside: SetAsides, *, one_file: bool) 
 def _with_messages(trace: Trace, sends: Int64, receives: Int64) -> Trace:
     if not len(sends):
         return trace
-    kind, message, peer = trace.kind.copy(), np.full(len(trace), -1), np.full(len(trace), -1)
-    kind[sends], kind[receives] = Kind.SEND, Kind.RECEIVE
+    kind = trace.kind.copy()
+    message = np.full(len(trace), -1)
+    peer = np.full(len(trace), -1)
+    kind[sends] = Kind.SEND
+    kind[receives] = Kind.RECEIVE
     message[sends] = message[receives] = sends
     peer[receives] = trace.process[sends]
     more = {"message": Column(message, message >= 0), "peer": coded(trace.processes, peer)}
@@ -181,7 +187,8 @@ def _messages(trace: Trace, time: Int64) -> tuple[Int64, Int64]:
     rows = np.unique(combined(context, trace.process.astype(np.int64)), return_index=True)[1]
     arrives = numbers_of(pc.match_substring_regex(cells(trace, "name", rows), ARRIVAL))
     order = order_by(context[rows], time[rows], arrives)
-    rows, arrives = rows[order], arrives[order]
+    rows = rows[order]
+    arrives = arrives[order]
     first = np.searchsorted(context[rows], context[rows])
     other = first != np.arange(len(rows))
     tied = first[other & ~arrives & (time[rows] == time[rows[first]])]  # either may be the sender

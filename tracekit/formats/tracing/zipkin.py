@@ -59,15 +59,19 @@ def read(path: Path) -> list[Trace]:
 
 def _read(path: Path, in_parts: set[Key]) -> tuple[Spans, set[Key]]:
     """Returns the spans, and the ids of the records that lack a time. Records with the ids `in_parts` are merged."""
-    spans, partial, held = Spans(Rejects(path.name)), set[Key](), defaultdict[Key, list[Part]](list)
+    spans = Spans(Rejects(path.name))
+    partial: set[Key] = set()
+    held = defaultdict[Key, list[Part]](list)
     for records in read_records(path, "", lambda value, line: None, spans.rejects):
-        values, lines = records.values, records.line
+        values = records.values
+        lines = records.line
         partial.update(_key(value) for value in values if not _is_timed(value))
         if in_parts:
             waits = np.array([_key(value) in in_parts for value in values], np.bool_)
             for row in np.flatnonzero(waits).tolist():
                 held[_key(values[row])].append((values[row], int(lines[row])))
-            values, lines = list(compress(values, ~waits)), lines[~waits]
+            values = list(compress(values, ~waits))
+            lines = lines[~waits]
         _add(spans, values, lines)
     merged = [span for parts in held.values() for span in _merge(parts)]
     spans.merged = sum(map(len, held.values())) - len(merged)

@@ -15,7 +15,8 @@ import numpy as np
 from tracekit.errors import TracekitError
 from tracekit.trace.trace import Fragment, Trace
 
-SERVER, DISK = "zk{}", "zk{}-data"
+SERVER = "zk{}"
+DISK = "zk{}-data"
 IDS = range(256)
 """The files do not name their ensemble, so a server with any id may belong to it."""
 
@@ -29,7 +30,8 @@ def as_fragment(trace: Trace, first: int, last: int) -> Trace:
 
 def _combine(fragments: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]:
     """Makes rotated logs continue each other, in whatever order they were given."""
-    events, combined = Counter[str](), []
+    events = Counter[str]()
+    combined = []
     latest: dict[str, tuple[int, int, str | None]] = {}
     stretches = [(trace.fragment.contents, trace) for trace in fragments if trace.fragment]
     system = next((other.run.system for other in others if other.run.system), "ZooKeeper")

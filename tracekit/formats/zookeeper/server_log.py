@@ -78,7 +78,8 @@ def read(path: Path, reading: int = authors.NEAREST) -> list[Trace]:
     ------
     TracekitError: TK201 if the file is not a server log.
     """
-    data, builder = read_bytes(path), TraceBuilder()
+    data = read_bytes(path)
+    builder = TraceBuilder()
     rejects = Ledger(path.name, NAME, data)
     rows = sorted(_rows(data, rejects), key=lambda row: row["line"])
     if not rows and not can_read(path, data):
@@ -103,9 +104,11 @@ def _with_servers(rows: list[Row], ledger: Ledger, path: Path, reading: int) -> 
     """Gives each row its server. Any line that has a `myid` helps, since many lines about Zab have none."""
     if all(row["process"] for row in rows):
         return rows, []
-    lines, at = ledger.texts, np.array([row["line"] - 1 for row in rows])
+    lines = ledger.texts
+    at = np.array([row["line"] - 1 for row in rows])
     ids = pc.struct_field(extract_groups(lines, MY_ID), [0]).cast(pa.int64()).fill_null(-1)
-    time, captions = find_stamps(lines).ns, authors.captions_in(lines)
+    time = find_stamps(lines).ns
+    captions = authors.captions_in(lines)
     piece = np.cumsum(
         authors.goes_back(time, authors.SECOND) | isin(np.arange(len(lines)), list(captions)), dtype=np.int64
     )
@@ -113,7 +116,9 @@ def _with_servers(rows: list[Row], ledger: Ledger, path: Path, reading: int) -> 
     leading, epochs = (np.array([row[key] for row in leads], np.int64) for key in ("line", "zab.epoch"))
     piece += np.cumsum(authors.cut_at_repeats(leading - 1, epochs * (piece[-1] + 1) + piece[leading - 1], time))
     found = authors.find_authors(numbers_of(ids), piece, time)
-    server, piece, doubtful = found.under(reading)[at], piece[at], found.doubtful[at]
+    server = found.under(reading)[at]
+    piece = piece[at]
+    doubtful = found.doubtful[at]
     unnamed = unique(piece[server < 0]).tolist()
     is_alone = len(unnamed) == 1 and (server < 0).all()
     for row, number, of in zip(rows, server.tolist(), piece.tolist(), strict=True):

@@ -27,7 +27,8 @@ from tracekit.trace.columns import from_arrow
 from tracekit.trace.trace import TORN, SetAsides, Trace
 
 NAME = "zookeeper-txnlog"
-MAGIC, FILE_HEADER = b"ZKLG\0\0\0\2", 16
+MAGIC = b"ZKLG\0\0\0\2"
+FILE_HEADER = 16
 RECORD = np.dtype([("session", ">i8"), ("cxid", ">i4"), ("zxid", ">i8"), ("time_ms", ">i8"), ("type", ">i4")])
 WITH_PATH = {
     1: "create", 2: "delete", 5: "setData", 7: "setACL", 13: "check", 15: "create2", 16: "reconfig",
@@ -63,7 +64,8 @@ def read(path: Path) -> list[Trace]:
     TracekitError: TK201 if a file does not start like a transaction log.
     """
     logs = [file for _, file in _files(path, "log")] if path.is_dir() else [path]
-    snapshots, skipped = _files(path, "snapshot"), [Rejects(str(file)) for file in logs]
+    snapshots = _files(path, "snapshot")
+    skipped = [Rejects(str(file)) for file in logs]
     rows = [{"name": "zab.snapshot", "zab.zxid": zxid, "source": file.name} for zxid, file in snapshots]
     tables = [pa.Table.from_pylist(rows), *map(_transactions, logs, skipped)]
     table = pa.concat_tables(tables, promote_options="default")
@@ -108,13 +110,15 @@ def _transactions(path: Path, rejects: Rejects) -> pa.Table:
     offsets[0] = FILE_HEADER
     count = kernels("zookeeper", work=len(data)).records(data, offsets, digests)
     rejects.total = count + bool(offsets[count] < len(data))
-    good, bad = np.flatnonzero(digests[:count] >= 0), np.flatnonzero(digests[:count] < 0)
+    good = np.flatnonzero(digests[:count] >= 0)
+    bad = np.flatnonzero(digests[:count] < 0)
     rejects.add_many((bad + 1).tolist(), "the record's checksum is wrong", lambda k: f"at byte {offsets[bad[k]]}")
     if rest := data[offsets[count] :].tobytes():
         torn = len(rest) <= FRAME + int.from_bytes(rest[8:FRAME]) <= MAX_RECORD
         why = TORN if torn else "the file is damaged from this record on"
         rejects.add(count + 1, why, f"{len(rest):,} bytes starting at byte {offsets[count]}")
-    start, end = offsets[good] + FRAME, offsets[good + 1] - 1
+    start = offsets[good] + FRAME
+    end = offsets[good + 1] - 1
     header = _gather(data, start, HEADER).view(RECORD)[:, 0]
     zxid, time_ms, session, kind = (header[name].astype(np.int64) for name in ("zxid", "time_ms", "session", "type"))
     kinds, which = factorize(kind)

@@ -81,8 +81,10 @@ def assignments_of(
     ``nil=any``, and failed operations. A `cas` or `setnx` that returns false asserts that the value was not the
     expected one. Under ``fail=asserts``, so does one that failed.
     """
-    function, n = functions_of(operations, model), len(operations)
-    ok, failed = operations.outcome == Outcome.OK, operations.outcome == Outcome.FAIL
+    function = functions_of(operations, model)
+    n = len(operations)
+    ok = operations.outcome == Outcome.OK
+    failed = operations.outcome == Outcome.FAIL
     invoked, returned, values = coded(operations)
     equals, differs, effect, argument = (np.full(n, ANY, np.int64) for _ in range(4))
     # Most recorders repeat the written value in the completion. Use that if the invocation is missing.
@@ -91,29 +93,36 @@ def assignments_of(
     np.copyto(equals, returned, where=read)
     write, append, delete = ((function == one) & ~failed for one in (WRITE, APPEND, DELETE))
     np.copyto(effect, given, where=write)
-    effect[append], argument[append] = COMPUTED, given[append]
+    effect[append] = COMPUTED
+    argument[append] = given[append]
     wrong = (function < 0) & ~failed
-    contradictory, unread = np.zeros(n, np.bool_), []
+    contradictory = np.zeros(n, np.bool_)
+    unread = []
     for name, calls in (("write", write), ("append", append)):
         unfit, ignored = contradicting(calls & ok, given, returned, values)
         contradictory |= unfit
         unread += [name] if ignored else []
     if delete.any():
         existed, absent = yes_and_no(delete & ok, given, returned, values)
-        effect[delete & ~absent], equals[absent] = ABSENT, ABSENT
+        effect[delete & ~absent] = ABSENT
+        equals[absent] = ABSENT
         if absent.any() or not isin(returned[existed], values.find("true")).any():  # Else true may only acknowledge.
             differs[existed] = ABSENT
     lost = (operations.invoke < 0) & (given == ABSENT) & (function >= 0) & (function != READ) & ~delete & ~failed
-    conditional, stored = (function == CAS) | (function == SETNX), given
+    conditional = (function == CAS) | (function == SETNX)
+    stored = given
     if conditional.any():
         old, new = _expected_and_new(values, function, given)
         refused, unfit = _responses(function, ok, given, returned, values)
         # Without its invocation, a setnx that says yes or no does not show its value.
         lost |= (operations.invoke < 0) & (function == SETNX) & ok & isin(returned, values.find("true", "1"))
         refused |= conditional & failed & fail_asserts
-        took, stored = conditional & ~failed & ~refused, np.where(conditional, new, given)
+        took = conditional & ~failed & ~refused
+        stored = np.where(conditional, new, given)
         # A refused cas whose argument is not a pair constrains nothing, because -1 is ANY.
-        equals[took], effect[took], differs[refused] = old[took], new[took], old[refused]
+        equals[took] = old[took]
+        effect[took] = new[took]
+        differs[refused] = old[refused]
         wrong |= took & (old < 0)
         contradictory |= unfit
         conditional = took | refused
@@ -152,10 +161,13 @@ def assignments_of(
 
 def _expected_and_new(values: Values, function: NDArray[np.int8], given: Int64) -> tuple[Int64, Int64]:
     """The value that each cas or setnx expects, and the one that it stores; -1 if the argument of a cas is no pair."""
-    old, new, cas = np.full(len(given), ABSENT), given.copy(), function == CAS
+    old = np.full(len(given), ABSENT)
+    new = given.copy()
+    cas = function == CAS
     distinct, of = factorize(given[cas])
     pairs = np.array([_pair(values, int(code)) for code in distinct], np.int64).reshape(-1, 2)
-    old[cas], new[cas] = pairs[of, 0], pairs[of, 1]
+    old[cas] = pairs[of, 0]
+    new[cas] = pairs[of, 1]
     return old, new
 
 

@@ -288,7 +288,8 @@ def why_none(operations: Operations, draft: str = "") -> tuple[Statement, str]:
 
     draft: what advice calls the drafted mapping that named the calls, if one did.
     """
-    recorded, several = recorded_functions(operations), fitting_models(operations)
+    recorded = recorded_functions(operations)
+    several = fitting_models(operations)
     if several:
         why = f"the operations fit several models: {listed(several)}"
         return Statement(Why.AMBIGUOUS, why), f"--model {several[0]}, or another of them"

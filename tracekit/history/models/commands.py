@@ -61,7 +61,8 @@ def _step(state: str | None, f: str, argument: Any, answer: Any, *, memcached: b
 def _conditional(state: str | None, f: str, argument: Any, answer: Any) -> Any:
     """A command that says whether its condition was met."""
     if f == "cas":
-        met, new = state == _stored(argument[0]), _stored(argument[1])
+        met = state == _stored(argument[0])
+        new = _stored(argument[1])
     else:
         met = (state is None) == (f == "setnx")
         new = {"delete": None, "exists": state}.get(f, _stored(argument))

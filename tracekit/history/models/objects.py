@@ -69,8 +69,9 @@ COUNTING = {
 _UPDATES = frozenset({"add", "increment", "decrement"})
 
 
-UNTOUCHED, UPDATED = "\0untouched", "\0updated"
-"""The states of a counter at 0 that was never updated and may not exist yet, and of an updated one of unknown count."""
+# The states of a counter at 0 that was never updated and may not exist yet, and of an updated one of unknown count.
+UNTOUCHED = "\0untouched"
+UPDATED = "\0updated"
 
 
 def _count(state: Any) -> int | None:
@@ -215,7 +216,8 @@ def _queue(state: tuple[Any, ...], f: str, argument: Any, answer: Any) -> Any:
 
 def _queues(options: Mapping[str, str]) -> Specification:
     refusing = frozenset({"dequeue"} if options["fail"] == "empty" else ())
-    observers, argued = frozenset({"peek"}), frozenset({"enqueue"})
+    observers = frozenset({"peek"})
+    argued = frozenset({"enqueue"})
     return Specification(
         (), _queue, observers, argued, describe=_list, anything=(REST,), refusing=refusing, acknowledged=argued
     )
@@ -309,7 +311,8 @@ def _log(answers: Iterable[Any]) -> Specification:
     lists: dict[tuple[Any, ...], int] = {}
     for answer in answers:
         if isinstance(answer, tuple):
-            node, members = 0, tuple(map(_member, answer))
+            node = 0
+            members = tuple(map(_member, answer))
             for member in members:
                 if (node, member) not in nodes:
                     nodes[node, member] = len(path)

@@ -40,11 +40,14 @@ class States:
     seconds_taken = 0.0
 
     def __init__(self, name: str, specification: Specification, functions: Sequence[str], values: Values, radix: int):
-        self.name, self.specification, self.values = name, specification, values
+        self.name = name
+        self.specification = specification
+        self.values = values
         self.states: list[Hashable] = [specification.initial]
         self.codes: dict[Hashable, int] = {specification.initial: 0}
         self._known: dict[tuple[int, int], tuple[int, ...]] = {}
-        self._functions, self._radix = functions, radix
+        self._functions = functions
+        self._radix = radix
 
     def __len__(self) -> int:
         return len(self.states)
@@ -111,10 +114,8 @@ class States:
 
     def _step(self, state: int, argument: int) -> Any:
         foreign = self.specification.foreign
-        alarm, started = (
-            time_limit(self.seconds_left()) if self.seconds_left and foreign else nullcontext(),
-            time.monotonic(),
-        )
+        alarm = time_limit(self.seconds_left()) if self.seconds_left and foreign else nullcontext()
+        started = time.monotonic()
         try:
             with alarm:
                 return self.specification.step(self.states[state], *self._call(argument))
@@ -156,7 +157,8 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
 
     Failed operations and observers without a response are dropped, because they neither change nor constrain the state.
     """
-    column, outcome = operations.f, operations.outcome
+    column = operations.f
+    outcome = operations.outcome
     n = len(operations)
     texts = [] if column is None or column.texts is None else column.texts.to_pylist()
     names = [model.canonical(text) for text in texts]
@@ -170,14 +172,17 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     given = np.where((operations.invoke < 0) & (invoked == ABSENT), returned, invoked)
     empty = (outcome == Outcome.FAIL) & _among(function, functions, specification.refusing)
     if empty.any():
-        outcome, returned = np.where(empty, Outcome.OK, outcome), np.where(empty, ABSENT, returned)
-    ok, masks = outcome == Outcome.OK, {name: function == place for place, name in enumerate(functions)}
+        outcome = np.where(empty, Outcome.OK, outcome)
+        returned = np.where(empty, ABSENT, returned)
+    ok = outcome == Outcome.OK
+    masks = {name: function == place for place, name in enumerate(functions)}
     returned, values = _plain_results(specification, masks, ok, given, returned, values)
     answered = np.where(ok, returned, UNANSWERED)
     happened = outcome != Outcome.FAIL
     observer, argued = (_among(function, functions, some) for some in (specification.observers, specification.argued))
     wrong = happened & (function < 0)
-    contradictory, unread = np.zeros(n, np.bool_), []
+    contradictory = np.zeros(n, np.bool_)
+    unread = []
     for name in sorted(specification.acknowledged & masks.keys()):
         unfit, ignored = contradicting(masks[name] & ok, given, returned, values)
         contradictory |= unfit
@@ -249,7 +254,9 @@ def _among(function: Int64, functions: Sequence[str], some: Iterable[str]) -> ND
 
 def _expand_drains(kept: Int64, calls: Calls, drain: int, single: int) -> tuple[Int64, Calls]:
     """Expands each drain into one call of the function `single` per element, followed by one that found nothing."""
-    values, whole, singles = calls.values, (calls.function == drain) & (calls.answered != UNANSWERED), []
+    values = calls.values
+    whole = (calls.function == drain) & (calls.answered != UNANSWERED)
+    singles = []
     for operation, answer in zip(kept[whole].tolist(), calls.answered[whole].tolist(), strict=True):
         members: Any = values.value(answer) or ()
         codes = [*(values.code(json_text(member)) for member in members), ABSENT]

@@ -21,14 +21,17 @@ class Texts:
     """
 
     def __init__(self, first: Iterable[str], recorded: pa.StringArray | None = None) -> None:
-        self._first, self._added = list(first), list[str]()
+        self._first = list(first)
+        self._added: list[str] = []
         self._recorded = recorded if recorded is not None and len(recorded) else None
-        self._data, self._offsets = memoryview(b""), np.zeros(1, np.int32)
+        self._data = memoryview(b"")
+        self._offsets = np.zeros(1, np.int32)
         if self._recorded is not None:
             _, offsets, data = self._recorded.buffers()
             kind = np.int64 if pa.types.is_large_string(self._recorded.type) else np.int32
             self._offsets = np.frombuffer(offsets, kind, self._recorded.offset + len(self._recorded) + 1)
-            self._data, self._offsets = memoryview(data or b""), self._offsets[self._recorded.offset :]
+            self._data = memoryview(data or b"")
+            self._offsets = self._offsets[self._recorded.offset :]
         self._starts = self._offsets.data  # It gives Python integers, much faster than the array would.
 
     def __len__(self) -> int:
@@ -51,7 +54,8 @@ class Texts:
 
     def positions(self, text: str) -> list[int]:
         """Returns where a string occurs, in ascending order. O(n)."""
-        wanted, data = text.encode(errors="surrogatepass"), np.frombuffer(self._data, np.uint8)
+        wanted = text.encode(errors="surrogatepass")
+        data = np.frombuffer(self._data, np.uint8)
         rows = np.flatnonzero(np.diff(self._offsets) == len(wanted))
         for at, byte in enumerate(wanted if len(rows) else b""):
             rows = rows[data[self._offsets[rows] + at] == byte]
@@ -65,6 +69,7 @@ class Texts:
         data = b"".join([*first, self._data[self._starts[0] : self._starts[-1]], *added])
         offsets = np.zeros(len(self) + 1, np.int64)
         end = len(offsets) - len(added)
-        offsets[1 : len(first) + 1], offsets[end:] = list(map(len, first)), list(map(len, added))
+        offsets[1 : len(first) + 1] = list(map(len, first))
+        offsets[end:] = list(map(len, added))
         offsets[len(first) + 1 : end] = np.diff(self._offsets)
         return np.frombuffer(data, np.uint8), np.cumsum(offsets, out=offsets)

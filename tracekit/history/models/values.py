@@ -184,7 +184,8 @@ class Values:
         old = "" if state == ABSENT else orjson.loads(self.texts[state])
         new = orjson.dumps(old + orjson.loads(self.texts[argument])).decode()
         if self.demanded is not None:
-            expected, unclosed = self._demanded_texts, new[:-1]
+            expected = self._demanded_texts
+            unclosed = new[:-1]
             place = bisect.bisect_left(expected, unclosed)
             if place == len(expected) or not expected[place].startswith(unclosed):
                 return (self._unseen(),)
@@ -248,7 +249,8 @@ def _is_list_of_words(text: str) -> bool:
 def coded(operations: Operations) -> tuple[Int64, Int64, Values]:
     """The codes of the invoked and the returned values, and their dictionary. O(m)."""
     n = len(operations)
-    invoked, returned = operations.invoked, operations.returned
+    invoked = operations.invoked
+    returned = operations.returned
     if invoked is None or returned is None:
         return np.zeros(n, np.int64), np.zeros(n, np.int64), Values(Texts(["null"]))
     if invoked.texts is not None:
@@ -256,7 +258,8 @@ def coded(operations: Operations) -> tuple[Int64, Int64, Values]:
         # A recorder may write the string null, which means the same as no value.
         first, second = ((column.values.astype(np.int64) + 1) * column.present for column in (invoked, returned))
         for null in texts.positions("null")[1:2]:
-            first[first == null], second[second == null] = ABSENT, ABSENT
+            first[first == null] = ABSENT
+            second[second == null] = ABSENT
         return first, second, Values(texts)
     return _coded_numbers(invoked, returned)
 

@@ -38,7 +38,9 @@ class Block:
     def __init__(
         self, name: str, context: Sequence[Line], new: bytes | memoryview, file: str, before: int, mark: bytes
     ) -> None:
-        self.name, self.context, self.file = name, context, file
+        self.name = name
+        self.context = context
+        self.file = file
         self.text = b"".join([mark, *(line.text.encode("latin-1") for line in context), new])
         self.starts = np.append(len(mark), offsets_of(b"\n", self.text) + 1)
         self.shift = before - len(context)
@@ -78,7 +80,8 @@ class Block:
 
     def relocate(self, trace: Trace, *, has_own_lines: bool) -> Trace:
         """Makes the events of the new lines, and the metadata, point at the log."""
-        columns, moved = dict(trace.columns), self.relocate_text
+        columns = dict(trace.columns)
+        moved = self.relocate_text
         if not has_own_lines and (line := trace.get("line")) is not None:
             columns["line"] = Column(line.values.astype(np.int64) + self.shift)
             columns["source"] = constant(self.file, len(trace))

@@ -48,8 +48,11 @@ def examples(trace: Trace, processes: int) -> Int64:
 def first_and_last(values: NDArray[Any]) -> tuple[Int64, Int64]:
     """Returns the rows in which a value appears for the first time, and those in which it does for the last."""
     encoded = pa.array(values).dictionary_encode()
-    codes, rows, size = numbers_of(encoded.indices).astype(np.intp), np.arange(len(values)), len(encoded.dictionary)
-    firsts, lasts = np.full(size, len(values)), np.zeros(size, np.int64)
+    codes = numbers_of(encoded.indices).astype(np.intp)
+    rows = np.arange(len(values))
+    size = len(encoded.dictionary)
+    firsts = np.full(size, len(values))
+    lasts = np.zeros(size, np.int64)
     np.minimum.at(firsts, codes, rows)
     np.maximum.at(lasts, codes, rows)
     return firsts, np.sort(lasts)
@@ -110,9 +113,11 @@ def _with_whole_calls(trace: Trace, rows: Int64) -> Int64:
     order = order[np.argsort(trace.process[order].astype(np.min_scalar_type(len(is_chosen))), kind="stable")]
     is_example = np.zeros(len(trace), np.bool_)
     is_example[rows] = True
-    calls, responses = order[:-1], order[1:]
+    calls = order[:-1]
+    responses = order[1:]
     pairs = np.flatnonzero(is_example[calls] | is_example[responses])
-    calls, responses = calls[pairs], responses[pairs]
+    calls = calls[pairs]
+    responses = responses[pairs]
     paired: Bool = invokes[calls] & ~invokes[responses] & (trace.process[calls] == trace.process[responses])
     return unique(np.concatenate([rows, calls[paired], responses[paired]]))
 
@@ -143,7 +148,8 @@ def digests(trace: Trace, rows: Int64, made_up: Collection[str]) -> dict[str, st
 def _values(column: AnyColumn) -> list[Any]:
     present = column.present.tolist()
     if isinstance(column, ListColumn):
-        items, offsets = column.items, column.offsets.tolist()
+        items = column.items
+        offsets = column.offsets.tolist()
         if isinstance(items, Column):
             members = _values(items)
         else:

@@ -64,7 +64,8 @@ class Maps(Dialect):
         trace = self._history(file, excerpt)
         if any(claim.startswith("partition.") for claim in trace.run.claims or ()):
             excerpt.require_whole("a history of the kafka workload")
-        lines, is_opening = event_lines(trace), excerpt.is_start and len(block.text) < OPENING
+        lines = event_lines(trace)
+        is_opening = excerpt.is_start and len(block.text) < OPENING
         if is_opening:
             excerpt.keep += range(1, block.lines + 1)
         elif len(lines):
@@ -111,7 +112,8 @@ class Lines(Maps):
 
 def _may_be_pairs(trace: Trace) -> bool:
     """Whether all values look like ``[key value]``, and no read or cas has shown yet whether they are."""
-    f, value = trace.get("f"), trace.get("value")
+    f = trace.get("f")
+    value = trace.get("value")
     if f is None or value is None or value.texts is None or "key" in trace or "txn" in trace or f.code("cas") >= 0:
         return False
     return bool(
@@ -129,7 +131,8 @@ def _names_test(statement: str) -> bool:
 
 def _finish(excerpt: Excerpt, piece: Trace) -> Trace:
     """Notes what the start of the history shows, or applies that to a later piece."""
-    memory, run = excerpt.memory, piece.run
+    memory = excerpt.memory
+    run = piece.run
     if excerpt.is_start:
         statements = list(filter(_is_about_start, piece.inferred))
         if statements:

@@ -171,7 +171,8 @@ def _may_matter(texts: pa.Array, mapping: MappingFile) -> Bool:
         if rule.expression is not None:
             keep &= rule.expression.found_in(texts) == rule.keep
     is_own = mapping.servers.own.found_in(texts) if mapping.servers.own else np.zeros(len(texts), np.bool_)
-    own, others = np.flatnonzero(is_own), np.flatnonzero(~is_own)
+    own = np.flatnonzero(is_own)
+    others = np.flatnonzero(~is_own)
     stamps = find_stamps(texts.take(own))
     if np.sign(np.diff(stamps.ns)).sum() < 0:  # Whether the newest line comes first is decided by counting them all.
         keep[own] = True

@@ -33,8 +33,9 @@ from tracekit.trace.trace import Trace
 MAX_LOOKAHEAD = 1 << 18
 MAX_SHAPE = 500
 """A line's shape is that of this many bytes."""
-RECENT_OPS, MAX_OPEN_OPS = 1000, 100_000
-"""How many names of finished operations, and of open ones, keep their numbers."""
+# How many names of finished operations, and of open ones, keep their numbers.
+RECENT_OPS = 1000
+MAX_OPEN_OPS = 100_000
 
 
 class Mapped(Dialect):
@@ -43,7 +44,8 @@ class Mapped(Dialect):
     processes = 1000
 
     def __init__(self, mapping: MappingFile, at: str) -> None:
-        self.mapping, self.kind = mapping, mapping.layout.kind
+        self.mapping = mapping
+        self.kind = mapping.layout.kind
         self.is_table = self.kind == "csv"
         targets = self._targets()
         self.has_intervals = bool(targets & {"start", "duration"})
@@ -56,8 +58,10 @@ class Mapped(Dialect):
         return {source.target for source in self.mapping.operation}
 
     def _obstacle(self) -> str | None:
-        mapping, sources = self.mapping, self.mapping.sources
-        targets, of_events = {s.target for s in sources}, {s.target for table in mapping.events for s in table}
+        mapping = self.mapping
+        sources = self.mapping.sources
+        targets = {s.target for s in sources}
+        of_events = {s.target for table in mapping.events for s in table}
         obstacles = {
             "reads spans, which may be in any order": self.kind == "spans",
             "needs the whole log to find out which server wrote each line": mapping.servers is not None,
@@ -96,7 +100,8 @@ class Mapped(Dialect):
         excerpt.keep += _of_each_shape(block, lines[lines < excerpt.own.stop], excerpt).tolist()
         excerpt.keep = [line for line in excerpt.keep if self.is_record(block.bytes_of(line))]
         guesses = [_guess_column(name, self.mapping) for name in dict.fromkeys(excerpt.missing)]
-        ends, earlier = excerpt.memory.get("ends", {}), np.flatnonzero(lines < excerpt.own.start)
+        ends = excerpt.memory.get("ends", {})
+        earlier = np.flatnonzero(lines < excerpt.own.start)
         if ends and any(ends.get(name, time) != time for name, time in _last_times(trace, earlier).items()):
             evidence = (
                 "a call at the end of a piece overlaps its process's next call, but only within the rounding of "
@@ -115,14 +120,17 @@ class Mapped(Dialect):
 
     def number(self, piece: Trace, reading: Reading, excerpt: Excerpt) -> Trace:
         """Continues the numbers of operations."""
-        columns, op, names = dict(piece.columns), piece.get("op"), piece.get(OP_NAME)
+        columns = dict(piece.columns)
+        op = piece.get("op")
+        names = piece.get(OP_NAME)
         if names is not None:
             del columns[OP_NAME]
             columns["op"] = _number_names(names, piece, excerpt)
         elif self.has_intervals and op is not None and op.present.any() and (all_ops := reading.trace.get("op")):
             earlier = all_ops.values[all_ops.present & (reading.lines < excerpt.own.start)]
             numbers = op.values + (excerpt.memory.get("next_op", 0) - int(earlier.max(initial=-1)) - 1)
-            columns["op"], excerpt.memory["next_op"] = Column(numbers, op.valid), int(numbers[op.present].max()) + 1
+            columns["op"] = Column(numbers, op.valid)
+            excerpt.memory["next_op"] = int(numbers[op.present].max()) + 1
         return replace(piece, columns=columns)
 
     def remember(self, reading: Reading, excerpt: Excerpt, context: Int64) -> None:
@@ -166,7 +174,8 @@ def _last_times(trace: Trace, rows: Int64) -> dict[str, int]:
 def _number_names(names: Column, piece: Trace, excerpt: Excerpt) -> Column:
     """Numbers the names of operations in order of appearance. One that returns long after its end gets a new number."""
     assert names.texts is not None, "names are text"
-    memory, texts = excerpt.memory, names.texts
+    memory = excerpt.memory
+    texts = names.texts
     known = memory.get("ops", {})  # by name, the number and how many calls are open
     places = numbers_of(pc.index_in(texts, value_set=pa.array(list(known), pa.string())).fill_null(-1))
     numbers, calls = np.array([*known.values(), (-1, 0)], np.int64)[places].T

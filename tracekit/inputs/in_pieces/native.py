@@ -36,7 +36,8 @@ class JsonLines(Dialect):
     def read(self, file: Path, block: Block, excerpt: Excerpt) -> Reading:
         """Keeps each header with the line before it, which shows whether the previous log was closed."""
         log = recording.read_excerpt(file, excerpt)
-        headers, ends = log.metadata.headers, log.metadata.ends
+        headers = log.metadata.headers
+        ends = log.metadata.ends
         if len(headers) > MAX_HEADERS:
             raise not_in_pieces(excerpt.at, f"more than {MAX_HEADERS:,} lines of metadata")
         for lines in (log.lines, np.array(ends, np.int64)):

@@ -125,7 +125,8 @@ class LogReader:
 
     def __init__(self, path: Path, formats: Sequence[str], state: Mapping[str, Any] | None = None) -> None:
         state = json.loads(json.dumps(state or {}))
-        self._formats, self._pending = formats, b""
+        self._formats = formats
+        self._pending = b""
         self._path = path if state.get("path", str(path)) == str(path) else Path(state["path"])
         self._position = _Position(**state["position"]) if state else _Position(str(path), path.name)
         self._tails = [(_Position(**place), text.encode("latin-1")) for place, text in state.get("tails", ())]
@@ -181,12 +182,14 @@ class LogReader:
         """Continues in a new file, from its start. What was held back of the old one becomes part of the next piece."""
         if self._pending:
             self._tails.append((self._position, self._pending))
-        self._position, self._pending = _Position(str(path), path.name), b""
+        self._position = _Position(str(path), path.name)
+        self._pending = b""
 
     def choose(self, start: bytes, *, can_open: bool = False) -> Stream:
         """Chooses the format from the first lines. See `choose_format`."""
         choice = choose_format(self._path, self._formats, start, can_open=can_open)
-        self._stream, self._choice = Stream(self._path, dialect_of(self._path, choice), {}), choice
+        self._stream = Stream(self._path, dialect_of(self._path, choice), {})
+        self._choice = choice
         return self._stream
 
     def feed(self, data: bytes, last: bool = False) -> Trace | None:
@@ -230,7 +233,8 @@ class LogReader:
                 raise
             return None
         if piece is not None:
-            position.consumed, position.lines = position.consumed + own, position.lines + lines
+            position.consumed = position.consumed + own
+            position.lines = position.lines + lines
         return piece
 
     def _try_to_choose(self, data: bytes, end: _End) -> Stream | None:

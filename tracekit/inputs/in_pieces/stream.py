@@ -43,7 +43,8 @@ class Stream:
     """
 
     def __init__(self, path: Path, dialect: Dialect, state: Mapping[str, Any]) -> None:
-        self.path, self.dialect = path, dialect
+        self.path = path
+        self.dialect = dialect
         self.context = [Line(*line) for line in state.get("context", ())]
         self.digests: dict[str, str] = state.get("digests", {})
         self.is_start: bool = state.get("is_start", True)
@@ -84,7 +85,8 @@ class Stream:
         self.context = [block.line(line) for line in context.tolist()]
         self.digests = digests(reading.trace, _rows_of(reading, context), reading.made_up)
         self.is_start = self.is_start and len(context) == first - 1 + lines
-        self.memory, self.ended = excerpt.memory, reading.ended
+        self.memory = excerpt.memory
+        self.ended = reading.ended
         return replace(piece, path=at)
 
     def _piece(self, reading: Reading, block: Block, excerpt: Excerpt) -> Trace:
@@ -104,7 +106,8 @@ class Stream:
             piece = replace(piece, seq=file_order(piece.process, len(piece.processes)))
         once = without_repetitions(piece)
         rows = np.arange(len(piece)) if once.kept is None else once.kept
-        columns, seq = dict(once.columns), once.seq
+        columns = dict(once.columns)
+        seq = once.seq
         if counts_lines:
             columns["index"] = Column(sum(self.counts.values()) + np.arange(len(once)))
         before = np.array([self.counts.get(name, 0) for name in piece.processes], np.int64)
@@ -116,7 +119,8 @@ class Stream:
                 columns["index"] = piece.columns["index"].take(rows)
         totals = before + np.bincount(once.process, minlength=len(before))
         self.counts |= zip(piece.processes, totals.tolist(), strict=True)
-        kept, self.rows = rows + self.rows, self.rows + len(piece)
+        kept = rows + self.rows
+        self.rows = self.rows + len(piece)
         return replace(once, seq=seq, columns=columns, kept=kept)
 
     def _changed_columns(self, reading: Reading, earlier: Int64) -> list[str]:
@@ -151,7 +155,8 @@ class Stream:
 
     def _next_context(self, reading: Reading, block: Block, excerpt: Excerpt) -> Int64:
         """Returns the lines of a block that the next one repeats, in ascending order."""
-        dialect, rows = self.dialect, np.flatnonzero(reading.lines < excerpt.own.stop)
+        dialect = self.dialect
+        rows = np.flatnonzero(reading.lines < excerpt.own.stop)
         lines = unique(reading.lines[rows][examples(_select(reading.trace, rows), dialect.processes)]).tolist()
         records = [line for line in lines if dialect.is_record(block.bytes_of(line))]
         shapes = (shape for shape in reading.trace.accounts[0].shapes if ANY_FIELD not in shape.fields)
@@ -174,7 +179,8 @@ def _rows_of(reading: Reading, lines: Int64) -> Int64:
 def _are_interleaved(reading: Reading, excerpt: Excerpt) -> bool:
     """Whether the reader has sorted a new event before an earlier one, so that counting on gives a wrong order."""
     trace = reading.trace
-    earlier, new = np.flatnonzero(reading.lines < excerpt.own.start), np.flatnonzero(excerpt.owns(reading.lines))
+    earlier = np.flatnonzero(reading.lines < excerpt.own.start)
+    new = np.flatnonzero(excerpt.owns(reading.lines))
     if not len(earlier) or not len(new) or earlier[-1] < new[0]:
         return False
     lasts = np.full(len(trace.processes), -1)
@@ -184,7 +190,8 @@ def _are_interleaved(reading: Reading, excerpt: Excerpt) -> bool:
 
 def _of_new_lines(skipped: SetAsides, block: Block, excerpt: Excerpt) -> SetAsides:
     """Removes what `assemble` has skipped in lines that are not new. The ledger has left out the rest."""
-    counts, first = dict(skipped.counts), []
+    counts = dict(skipped.counts)
+    first = []
     for entry in skipped.first:
         line = block.line_at(entry.place)
         if line and line not in excerpt.own:

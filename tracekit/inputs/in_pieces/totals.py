@@ -18,7 +18,8 @@ from tracekit.trace.trace import NO_EVENT, SetAside, SetAsides, Trace
 SO_FAR = "so_far"
 """The fact of a guess that later lines may settle, so that it is not handed on."""
 LIKE_LATER_EVENTS = "the line looks like events that come later in the log"
-MAX_ACCOUNTS, MAX_GUESSES = 100, 200
+MAX_ACCOUNTS = 100
+MAX_GUESSES = 200
 OLD_CARRIED_KEY = " is carried over from an earlier line in \0row\0"
 """What follows the field's name in a count that version 0.1.0 has saved. It is a stored format: do not reword it."""
 

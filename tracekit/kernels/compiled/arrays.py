@@ -49,7 +49,9 @@ def view(code: Assembly, array: Array, indices: Sequence[Index]) -> Array:
     if len(indices) > len(array.shape):
         raise Unsupported("an array has too many indices")
     strides = [*array.strides[:-1], integer(array.dtype.itemsize)] if array.dense else list(array.strides)
-    data, shape, kept_strides = array.data, [], []
+    data = array.data
+    shape = []
+    kept_strides = []
     for index, size, stride in zip(indices, array.shape, strides, strict=False):
         if isinstance(index, Scalar):
             start = locate(code, index, size)
@@ -107,7 +109,8 @@ def fill(code: Assembly, part: Array, source: Scalar | Array) -> None:
 def zeros(code: Assembly, shape: tuple[Scalar, ...], dtype: np.dtype[Any]) -> Array:
     """A new array. A size that is negative or overflows counts as too large."""
     item_type(dtype)
-    items, strides = integer(1), []
+    items = integer(1)
+    strides = []
     for size in reversed(shape):
         strides.append(code.apply("mul", items, integer(dtype.itemsize)))
         product = code.compute("{i64, i1}", f"call {{i64, i1}} @llvm.umul.with.overflow.i64({items}, {size})")

@@ -20,8 +20,9 @@ from tracekit.kernels.compiled.values import (
     type_of,
 )
 
-CALLOC, FREE = "PyMem_RawCalloc", "PyMem_RawFree"
-"""Python's allocator, which works without the GIL."""
+# Python's allocator, which works without the GIL.
+CALLOC = "PyMem_RawCalloc"
+FREE = "PyMem_RawFree"
 DECLARATIONS = f"""
 declare noalias ptr @{CALLOC}(i64, i64) nounwind
 declare void @{FREE}(ptr) nounwind
@@ -146,11 +147,15 @@ class Assembly:
     @contextmanager
     def count(self, start: Scalar, stop: Scalar, step: Scalar = ONE) -> Iterator[Scalar]:
         """A loop over a range. Yields the counter."""
-        counter, test, again, done = self.variable(start), self.label(), self.label(), self.label()
+        counter = self.variable(start)
+        test = self.label()
+        again = self.label()
+        done = self.label()
         self.store(counter, start)
         self.enter(test)
         current = self._load(*scalars(counter))
-        below, above = self.apply("icmp slt", current, stop), self.apply("icmp sgt", current, stop)
+        below = self.apply("icmp slt", current, stop)
+        above = self.apply("icmp sgt", current, stop)
         self.jump_unless(self.select(self.apply("icmp sgt", step, ZERO), below, above), done)
         with self.loop(again, done):
             yield current

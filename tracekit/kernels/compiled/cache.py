@@ -33,7 +33,8 @@ def read(name: str) -> bytes | None:
             if _is_shared(os.fstat(file.fileno())):
                 say_once(f"other users can write to files in {home}, so these kernels are compiled again.")
                 return None
-            checksum, data = file.read(32), file.read()
+            checksum = file.read(32)
+            data = file.read()
     except OSError:
         return None
     return data if checksum == _checksum(name, data) else None
@@ -115,7 +116,8 @@ def _is_personal_group(number: int) -> bool:
     import pwd
 
     with suppress(KeyError):
-        group, user = grp.getgrgid(number), pwd.getpwuid(os.geteuid())
+        group = grp.getgrgid(number)
+        user = pwd.getpwuid(os.geteuid())
         # Containers often run their users in the group root.
         return number != 0 and group.gr_name == user.pw_name and set(group.gr_mem) <= {user.pw_name}
     return False

@@ -30,7 +30,8 @@ def compile_kernel(function: FunctionType, types: Types) -> bytes:
     module.verify()
     # Higher settings take twice as long to compile, and the kernels run no faster.
     options = llvm.create_pipeline_tuning_options(speed_level=1)
-    options.inlining_threshold, options.loop_vectorization = 100, True
+    options.inlining_threshold = 100
+    options.loop_vectorization = True
     options.loop_unrolling = options.loop_interleaving = False
     passes = llvm.create_pass_builder(machine, options)
     passes.getModulePassManager().run(module, passes)

@@ -80,7 +80,8 @@ BUILT_IN: dict[object, Callable[..., Value]] = {
 
 
 def _searchsorted(values: Any, value: int) -> int:
-    low, high = 0, len(values)
+    low = 0
+    high = len(values)
     while low < high:
         middle = (low + high) >> 1
         if values[middle] < value:

@@ -17,8 +17,10 @@ from typing import NamedTuple
 
 from tracekit.kernels.compiled.symbols import ELF, ENTRY, SHT_SYMTAB, Section, elf_sections, elf_symbols
 
-SHT_PROGBITS, SHT_RELA = 1, 4
-SHF_WRITE, SHF_ALLOC = 1, 2
+SHT_PROGBITS = 1
+SHT_RELA = 4
+SHF_WRITE = 1
+SHF_ALLOC = 2
 R_X86_64_64 = 1
 
 
@@ -93,7 +95,8 @@ def link(data: bytes) -> Image:
 
 def _lay_out(sections: list[Section]) -> tuple[dict[int, int], int]:
     """The offset of each section of code or constants, by its number, and the size of them all."""
-    offsets, size = {}, 0
+    offsets = {}
+    size = 0
     for number, section in enumerate(sections):
         if section.flags & SHF_WRITE and section.size:
             raise Unlinkable

@@ -93,7 +93,8 @@ def _divide(code: Assembly, left: Scalar, right: Scalar) -> tuple[Scalar, Scalar
     # The processor traps on the divisors 0 and -1. For both, the quotient is the product.
     traps = code.apply("icmp ule", code.apply("add", right, ONE), ONE)
     divisor = code.select(traps, ONE, right)
-    quotient, remainder = code.apply("sdiv", left, divisor), code.apply("srem", left, divisor)
+    quotient = code.apply("sdiv", left, divisor)
+    remainder = code.apply("srem", left, divisor)
     signs_differ = code.apply("icmp slt", code.apply("xor", remainder, right), ZERO)
     rounded_up = code.apply("and", is_true(code, remainder), signs_differ)
     quotient = code.apply("sub", quotient, to_integer(code, rounded_up))

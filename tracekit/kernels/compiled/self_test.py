@@ -42,7 +42,9 @@ def require_working() -> None:
 
 def probe(values: Any, narrow: Any, divisor: int, sums_out: Any) -> tuple[int, int, bool]:
     """A kernel with what differs between platforms: calls, allocation, constants, floats, division and vectors."""
-    copy, total, mean = values.copy(), 0, 0.0
+    copy = values.copy()
+    total = 0
+    mean = 0.0
     sums_out[:] = 0
     for k in range(len(copy)):
         total += copy[k] * narrow[k]
@@ -55,7 +57,9 @@ def probe(values: Any, narrow: Any, divisor: int, sums_out: Any) -> tuple[int, i
 def passes() -> bool:
     """Whether the compiled probe gives the interpreter's results."""
     inputs = np.arange(-500, 531) * 1_000_003, np.arange(1031).astype(np.int8), -7
-    expected, actual, plain = np.ones(4, np.int64), np.ones(4, np.int64), cast(FunctionType, probe)
+    expected = np.ones(4, np.int64)
+    actual = np.ones(4, np.int64)
+    plain = cast(FunctionType, probe)
     code = compiler.compile_kernel(plain, signature((*inputs, actual)))
     results = machine_code.MachineCode(plain, code)(*inputs, actual)
     return bool(results == probe(*inputs, expected)) and np.array_equal(actual, expected)

@@ -12,9 +12,12 @@ from typing import NamedTuple
 ENTRY = "tracekit_kernel"
 """The one function that an object file offers."""
 
-ELF, MACH_O = b"\x7fELF\x02\x01", b"\xcf\xfa\xed\xfe"
-"""The starts of 64-bit little-endian files. macOS uses Mach-O; LLVM loads ELF elsewhere, even on Windows."""
-SHT_SYMTAB, LC_SYMTAB, N_TYPE = 2, 2, 0x0E
+# The starts of 64-bit little-endian files. macOS uses Mach-O; LLVM loads ELF elsewhere, even on Windows.
+ELF = b"\x7fELF\x02\x01"
+MACH_O = b"\xcf\xfa\xed\xfe"
+SHT_SYMTAB = 2
+LC_SYMTAB = 2
+N_TYPE = 0x0E
 
 
 class Section(NamedTuple):
@@ -71,7 +74,8 @@ def _in_elf(data: bytes) -> Iterator[str]:
 
 
 def _in_mach_o(data: bytes) -> Iterator[int]:
-    (commands,), position = unpack_from("<I", data, 16), 32
+    (commands,) = unpack_from("<I", data, 16)
+    position = 32
     for _ in range(commands):
         command, size = unpack_from("<II", data, position)
         if command == LC_SYMTAB:

@@ -42,8 +42,10 @@ def translate(
 
     Inputs and outputs are arrays of 64-bit words, one for each scalar of the arguments and of the result.
     """
-    module, code = _Module(checks_indices), Assembly(checks_indices)
-    inputs, outputs = code.register(POINTER), code.register(POINTER)
+    module = _Module(checks_indices)
+    code = Assembly(checks_indices)
+    inputs = code.register(POINTER)
+    outputs = code.register(POINTER)
 
     def word(words: Scalar, position: int) -> Scalar:
         return code.compute(POINTER, f"getelementptr i64, {words}, i64 {position}")
@@ -109,9 +111,11 @@ class _Module:
         if not isinstance(value, bytes | np.ndarray):
             raise Unsupported(f"there are no values of type {type(value).__name__}")
         table = np.array(memoryview(value) if isinstance(value, bytes) else value, order="C")
-        name, data = f"@table.{len(self.definitions)}", "".join(f"\\{byte:02x}" for byte in table.tobytes())
+        name = f"@table.{len(self.definitions)}"
+        data = "".join(f"\\{byte:02x}" for byte in table.tobytes())
         self.definitions.append(f'{name} = private constant [{table.nbytes} x i8] c"{data}"')
-        shape, strides = tuple(map(integer, table.shape)), tuple(map(integer, table.strides))
+        shape = tuple(map(integer, table.shape))
+        strides = tuple(map(integer, table.strides))
         return Array(table.dtype, True, Scalar(POINTER, name), shape, strides)
 
 
@@ -125,12 +129,15 @@ class _Function:
     """Translates one kernel. A variable has the type of the first value that the source assigns to it."""
 
     def __init__(self, module: _Module, function: FunctionType) -> None:
-        self._module, self._function, self._code = module, function, Assembly(module.checks_indices)
+        self._module = module
+        self._function = function
+        self._code = Assembly(module.checks_indices)
         self._variables: dict[str, Value] = {}
 
     def translate(self, name: str, arguments: tuple[Value, ...]) -> _Callee:
         """Adds the function to the module."""
-        code, source = self._code, self._function.__code__
+        code = self._code
+        source = self._function.__code__
         definition = _definitions(source.co_filename)[source.co_name]
         if len(arguments) != len(inspect.signature(self._function).parameters):
             raise Unsupported(f"{source.co_name} is called with the wrong number of arguments")
@@ -178,7 +185,8 @@ class _Function:
                 old = as_number(arrays.read(code, item))
                 arrays.fill(code, item, numbers.calculate(code, type(operator), old, self._number(source)))
             case ast.If(test, body, otherwise):
-                other, done = code.label(), code.label()
+                other = code.label()
+                done = code.label()
                 code.jump_unless(self._condition(test), other)
                 self._block(body)
                 code.jump(done)
@@ -186,7 +194,8 @@ class _Function:
                 self._block(otherwise)
                 code.enter(done)
             case ast.While(test, body, orelse=[]):
-                again, done = code.label(), code.label()
+                again = code.label()
+                done = code.label()
                 code.enter(again)
                 with code.loop(again, done):
                     code.jump_unless(self._condition(test), done)
@@ -326,14 +335,16 @@ class _Function:
             return arrays.read(code, arrays.view(code, as_array(sequence), [position]))
         if position.literal is not None:
             return sequence[position.literal]
-        position, chosen = arrays.locate(code, position, integer(len(sequence))), as_integer(sequence[0])
+        position = arrays.locate(code, position, integer(len(sequence)))
+        chosen = as_integer(sequence[0])
         for number, member in enumerate(sequence[1:], 1):
             chosen = code.select(code.apply("icmp eq", position, integer(number)), as_integer(member), chosen)
         return chosen
 
     def _conditional(self, test: ast.expr, yes: ast.expr, no: ast.expr) -> Value:
         code = self._code
-        other, done = code.label(), code.label()
+        other = code.label()
+        done = code.label()
         code.jump_unless(self._condition(test), other)
         first = self._value(yes)
         result = code.variable(first)
@@ -347,7 +358,8 @@ class _Function:
     def _short_circuit(self, conjunction: bool, operands: list[ast.expr]) -> Value:
         """`and` or `or`: the first operand that decides, or else the last."""
         code = self._code
-        result, done = code.variable(ZERO), code.label()
+        result = code.variable(ZERO)
+        done = code.label()
         for operand in operands:
             value = self._number(operand)
             code.store(result, value)
@@ -359,14 +371,17 @@ class _Function:
         """A chain of comparisons, or a test of membership in a tuple."""
         code = self._code
         if isinstance(operators[0], ast.In | ast.NotIn):
-            members, absent = self._value(operands[0]), integer(isinstance(operators[0], ast.NotIn))
+            members = self._value(operands[0])
+            absent = integer(isinstance(operators[0], ast.NotIn))
             if len(operands) > 1 or not isinstance(members, tuple):
                 raise Unsupported("`in` needs a tuple")
-            present, outcome = code.apply("xor", absent, ONE), absent
+            present = code.apply("xor", absent, ONE)
+            outcome = absent
             for member in members:
                 outcome = code.select(numbers.compare(code, ast.Eq, left, as_number(member)), present, outcome)
             return outcome
-        result, done = code.variable(ZERO), code.label()
+        result = code.variable(ZERO)
+        done = code.label()
         for operator, operand in zip(operators, operands, strict=True):
             right = self._number(operand)
             holds = numbers.compare(code, type(operator), left, right)

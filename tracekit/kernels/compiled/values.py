@@ -8,7 +8,9 @@ from typing import Any
 
 import numpy as np
 
-INTEGER, FLOAT, POINTER = "i64", "double", "ptr"
+INTEGER = "i64"
+FLOAT = "double"
+POINTER = "ptr"
 
 
 class Unsupported(Exception):
@@ -53,7 +55,8 @@ def integer(number: int) -> Scalar:
     return Scalar(INTEGER, str(int(number)))
 
 
-ZERO, ONE = integer(0), integer(1)
+ZERO = integer(0)
+ONE = integer(1)
 
 
 def scalars(value: Value) -> Iterator[Scalar]:
@@ -72,7 +75,8 @@ def map_scalars(function: Callable[[Scalar], Scalar], value: Value) -> Value:
     if isinstance(value, Scalar):
         return function(value)
     if isinstance(value, Array):
-        data, shape = function(value.data), tuple(map(function, value.shape))
+        data = function(value.data)
+        shape = tuple(map(function, value.shape))
         return replace(value, data=data, shape=shape, strides=tuple(map(function, value.strides)))
     return tuple(map_scalars(function, member) for member in value)
 

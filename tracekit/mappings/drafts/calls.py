@@ -110,7 +110,8 @@ def queue(log: LogColumns) -> Tables | None:
             names["confirm"] = names.pop("enqueue")
     if unused := [word for word in log.words(MEANING) if word not in names]:
         log.ignore[MEANING] = unused
-    taking, member = log.meant("dequeue"), log.take(member)
+    taking = log.meant("dequeue")
+    member = log.take(member)
     consumers = [log.file, *log.actors(taking, "client", "process")[:1]] if taking.any() else []
     tables = _Calls(log, MEANING, names, member).tables()
     if any(len(log.labels(path, taking)) > 1 for path in consumers):
@@ -183,7 +184,8 @@ class _Calls:
         lines = self.name_lines() + log.scoped("key", key)
         if set(self.names.values()) == {"inc"} and (number := log.named("answer") or log.named("argument")):
             # A client that only increments a counter wants a unique number.
-            lines, arguments = ['f = { constant = "generate" }'], []
+            lines = ['f = { constant = "generate" }']
+            arguments = []
             answers = [{"join": [key, number]} if key else {"column": number}]
         server = server or next((p for p in log.ranked("replica.server") if len(log.labels(p, rows)) > 1), None)
         lines += log.line("replica.server", None if self.transaction else log.take(server))
@@ -196,7 +198,8 @@ class _Calls:
             outcome = [{"constant": "info"}]
             lines.append("# No column holds the responses, so nothing can be checked.")
         elif self.words("write", "add") and not arguments:
-            outcome, checkable = [{"constant": "info"}], False
+            outcome = [{"constant": "info"}]
+            checkable = False
             lines.append("# No column holds the written values, so nothing can be checked.")
         lines += assignment("argument", arguments) + assignment("answer", answers) + assignment("outcome", outcome)
         return Tables("one line per operation", ["[operation]", *process, *lines, *self.time_lines(times)], checkable)
@@ -243,13 +246,16 @@ class _Calls:
 
     def shared(self) -> list[str]:
         """Returns the columns without an informative name in which reads repeat values of writes."""
-        log, roles = self.log, ("process", "client", "outcome", "op", "to", "level")
+        log = self.log
+        roles = ("process", "client", "outcome", "op", "to", "level")
         paths = [p for p in log.free() if "id" in words(p) or not is_named(p, *roles)]
         return [p for p in paths if log.labels(p, self.rows("write")) & log.labels(p, self.rows("read"))]
 
     def bodies(self) -> tuple[str, str] | None:
         """Finds a column that only writes have, and another in which reads mostly return its values."""
-        log, reads, writes = self.log, self.rows("read"), self.rows("write")
+        log = self.log
+        reads = self.rows("read")
+        writes = self.rows("write")
         read = {path: log.labels(path, reads) for path in log.free()}
         written = {path: log.labels(path, writes) for path in read if not read[path]}
         common = {(given, got): len(written[given] & read[got]) for given in written for got in read}
@@ -259,7 +265,10 @@ class _Calls:
 
     def unnamed_key(self) -> str | None:
         """Finds the key by its behavior: reads return what was written under the same value of this column."""
-        log, shared, reads, writes = self.log, self.shared(), self.rows("read"), self.rows("write")
+        log = self.log
+        shared = self.shared()
+        reads = self.rows("read")
+        writes = self.rows("write")
         value = log.named("argument") or max(reversed(shared), key=lambda p: len(log.labels(p, writes)), default="")
         given, got = self.bodies() or (value, value)
 
@@ -272,7 +281,8 @@ class _Calls:
         for path in shared:
             if path in (given, got) or has_word(path, "@caller"):
                 continue
-            written, known = set(pairs(path, given, writes)), log.labels(given, writes)
+            written = set(pairs(path, given, writes))
+            known = log.labels(given, writes)
             hits = [pair in written for pair in pairs(path, got, reads) if pair[1] in known]
             telling = len(log.labels(path, reads)) > 1 or "id" in words(path)
             if hits and telling and log.present(path)[reads | writes].all():
@@ -281,7 +291,8 @@ class _Calls:
 
     def ignore_idle_calls(self, key: str | None) -> None:
         """Ignores unknown calls that touch no key, such as health checks, unless they may touch all keys."""
-        log, column = self.log, self.log.table.column(self.f)
+        log = self.log
+        column = self.log.table.column(self.f)
         idle = [w for w in self.names if key and not meaning(w, CALLS) and not log.labels(key, column.among([w]))]
         idle = [word for word in idle if not any_of("@sweeping_calls").search(word.lower())]
         if idle and self.f != MEANING:
@@ -297,7 +308,9 @@ class _Calls:
             return {"start": log.take(pair[0]), "end": log.take(pair[1])}
         vague = lasted and not end and words(lasted)[0] == "response"
         if start and lasted and vague and (self.in_ns(lasted, start) >= self.in_ns(start))[log.present(lasted)].all():
-            end, log.units[lasted] = lasted, log.units[start]  # a "response time" may be a timestamp
+            # a "response time" may be a timestamp
+            end = lasted
+            log.units[lasted] = log.units[start]
         if start and (end or (time and not lasted)):
             return {"start": start, "end": end or str(time)}
         if not (stamp := start or end or time):
@@ -309,7 +322,8 @@ class _Calls:
 
     def interval(self, known: str | None) -> tuple[str, str] | None:
         """Finds two columns of times, whatever their names, where the second is always a little after the first."""
-        log, rows = self.log, self.rows()
+        log = self.log
+        rows = self.rows()
         paths = [p for p in log.units if (p == known or p not in log.used) and log.present(p)[rows].all()]
         paths = [p for p in paths if not is_named(p, "argument", "op", "offset", "expected")]
         times = {path: self.in_ns(path)[rows] for path in paths if len(log.labels(path, rows)) > 0.7 * rows.sum()}
@@ -347,7 +361,8 @@ class _Calls:
     @cached_property
     def statuses(self) -> list[str]:
         """The columns that say how calls ended. They may also hold the results of reads."""
-        log, changes = self.log, ~self.rows(*ANSWERED)
+        log = self.log
+        changes = ~self.rows(*ANSWERED)
         paths = [path for path in log.free() if is_named(path, "outcome")]
         paths = [path for path in paths if any(map(outcome_of, log.labels(path, changes) or log.words(path)))]
         changes &= log.present(self.f)
@@ -372,9 +387,12 @@ class _Calls:
 
     def status(self, path: str, *, required: bool) -> list[Source]:
         """Returns the sources that translate a column of statuses. If `required`, a call without one is reported."""
-        log, mixed, tries = self.log, self.is_mixed(path), self.words("cas", "acquire")
+        log = self.log
+        mixed = self.is_mixed(path)
+        tries = self.words("cas", "acquire")
         texts = [text for text in log.table.column(path).labels if not (mixed and text.isdecimal())]
-        known, sources = {text: meant for text in texts if (meant := outcome_of(text))}, list[Source]()
+        known = {text: meant for text in texts if (meant := outcome_of(text))}
+        sources: list[Source] = []
         if not log.templates and "ok" not in known.values():
             known |= {text: "ok" for text in texts if text.lower() in ACKS}
         if tries and (refused := [text for text in known if text.lower() in listed("@lost_race")]):
@@ -390,7 +408,8 @@ class _Calls:
 
     def outcome(self, phase: str | None) -> list[Source]:
         """Returns the sources for a call's outcome, and for whether a line is its request."""
-        log, is_plain = self.log, not phase and self.f != MEANING
+        log = self.log
+        is_plain = not phase and self.f != MEANING
         sources = self.errors(alone=is_plain and not self.statuses)
         if status := next(iter(self.statuses), None):
             sources += self.status(status, required=is_plain)
@@ -422,8 +441,10 @@ class _Calls:
 
     def values(self, key: str | None) -> tuple[str | None, list[Source], list[Source]]:
         """Returns the key, and the sources for arguments and for results."""
-        log, asked = self.log, self.rows(*ANSWERED, REPLY)
-        changes, asked = self.rows() & ~asked & ~self.rows(*BOUNDS), asked | ~log.present(self.f)
+        log = self.log
+        asked = self.rows(*ANSWERED, REPLY)
+        changes = self.rows() & ~asked & ~self.rows(*BOUNDS)
+        asked = asked | ~log.present(self.f)
         old = log.take(log.covering(self.rows("cas"), "expected", share=0.3))
         new = log.covering(self.rows("cas"), "new", "argument", share=0.3)
         plain = changes & ~self.rows("cas")
@@ -433,10 +454,13 @@ class _Calls:
         # Jepsen's reads are invoked with [key, nil].
         paired = bool(self.phase) and asked.any() and log.present(argument)[asked].all()
         if not key and argument and log.lengths(argument) in ({1, 2}, {2} if paired else None):
-            key, argument = f"{argument}[0]", f"{argument}[1]"  # get(key), put(key, value)
+            # get(key), put(key, value)
+            key = f"{argument}[0]"
+            argument = f"{argument}[1]"
         answers = [*log.ranked("answer"), *filter(None, [argument])]
         if not argument and (bodies := self.bodies()):
-            argument, answers = bodies[0], [bodies[1]]
+            argument = bodies[0]
+            answers = [bodies[1]]
         if not argument:
             variety = {path: len(log.labels(path, changes)) for path in reversed(self.shared())}
             argument = max((path for path in variety if variety[path] > 1), key=variety.__getitem__, default=None)
@@ -453,7 +477,8 @@ class _Calls:
 
     def answer(self, paths: list[str], asked: Bool, changes: Bool, written: set[str]) -> list[Source]:
         """Returns the source of results: the first of some columns in which reads show what was written."""
-        log, first = self.log, "\n".join(self.log.table.texts.filter(self.rows(*ANSWERED))[:100].to_pylist())
+        log = self.log
+        first = "\n".join(self.log.table.texts.filter(self.rows(*ANSWERED))[:100].to_pylist())
         filled = [path for path in paths if log.labels(path, asked if asked.any() else changes)]
         if not filled and not (paths and re.search(rf"(?i)\b(?:{any_of('@missing').pattern})\b", first)):
             return []

@@ -27,7 +27,8 @@ def doubt_choices(run: Trace) -> Trace:
 
 
 def _uncontested_locks(run: Trace) -> Alternative | None:
-    name, holder = run.get("lock.name"), run.get("lock.holder")
+    name = run.get("lock.name")
+    holder = run.get("lock.holder")
     if name is None or not (grants := run.named("lock.grant", "lock.keep") & name.present).any():
         return None
     holders = run.process if holder is None else np.where(holder.present, holder.values, -1 - run.process)

@@ -18,7 +18,8 @@ from tracekit.mappings.templates import MEANING
 Stamps = Sequence[list[int] | dict[str, int] | None]
 """By row, a vector, or a Lamport timestamp as a list of one number."""
 
-MAX_OPTIONS, MAX_SCORED = 4, 2000
+MAX_OPTIONS = 4
+MAX_SCORED = 2000
 
 
 class Step(NamedTuple):
@@ -40,7 +41,8 @@ class Clocks:
     """
 
     def __init__(self, parties: Parties) -> None:
-        self.parties, self.log = parties, parties.log
+        self.parties = parties
+        self.log = parties.log
         self.own: dict[str, dict[str, str]] = {}
         self.stamps: dict[str, Stamps] = {}
         self.groups = self._join_components()
@@ -54,7 +56,8 @@ class Clocks:
 
     def _join_components(self) -> dict[str, list[str]]:
         """Adds a column for each group of columns whose names end in numbers or in the names of processes."""
-        log, groups = self.log, dict[str, list[str]]()
+        log = self.log
+        groups: dict[str, list[str]] = {}
         ending = re.compile(rf"(?i)(.*?)(?:{'|'.join(map(re.escape, self.parties.names[:99]))}|\d+)\W?")
         for path in sorted({*log.free()} - log.slots, key=lambda path: (len(path), path)):
             if match := ending.fullmatch(path):
@@ -70,7 +73,8 @@ class Clocks:
 
     def _parse(self, cells: Strings) -> Stamps | None:
         """Parses a column if it has lists with a number for each process, or objects whose keys are processes."""
-        parsed, names = dict[str | None, list[int] | dict[str, int]](), self.parties.names
+        parsed: dict[str | None, list[int] | dict[str, int]] = {}
+        names = self.parties.names
         for number, cell in enumerate(dict.fromkeys(filter(None, cells)), 1):
             try:
                 parsed[cell] = parse_clock(cell)
@@ -125,7 +129,9 @@ class Clocks:
         return max(choices, key=lambda own: (self._ticks(own)[0], sum(step.size for step in self._steps(own))))
 
     def _steps(self, own: Mapping[str, str]) -> list[Step]:
-        who, last, steps = self.parties.who, dict[object, int](), []
+        who = self.parties.who
+        last: dict[object, int] = {}
+        steps = []
         for k, act in enumerate(self.parties.acts[:MAX_SCORED]):
             if act in own and (clock := self.stamps[own[act]][k]) is not None:
                 total = sum(clock.values() if isinstance(clock, dict) else clock)
@@ -151,7 +157,9 @@ class Clocks:
 
     def order(self) -> list[str]:
         """Returns the processes in the order of a list's components. Each advances its own at every event."""
-        parties, grown, last = self.parties, Counter[tuple[str, int]](), dict[str, list[int]]()
+        parties = self.parties
+        grown = Counter[tuple[str, int]]()
+        last: dict[str, list[int]] = {}
         size = max((len(clock) for clock in self.vectors if isinstance(clock, list)), default=0)
         for who, clock in zip(parties.who, self.vectors, strict=True):
             if who and isinstance(clock, list) and len(clock) == size:
@@ -169,9 +177,11 @@ class Clocks:
         idle: words in the meanings of lines that may only print a clock. They do if it never grows there.
         matched: whether ids say which receive belongs to which send.
         """
-        lines, meanings = [], self.log.cells(MEANING)
+        lines = []
+        meanings = self.log.cells(MEANING)
         for target, own in self.own.items():
-            steps, sources = self._steps(own), self.parties.sources(own)
+            steps = self._steps(own)
+            sources = self.parties.sources(own)
             still = {meanings[step.row] for step in steps} - {meanings[step.row] for step in steps if step.size > 0}
             printing = sorted(word for word in still if word and {*words(word)} & {*idle})
             for source in sources:

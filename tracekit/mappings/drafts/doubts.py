@@ -90,7 +90,9 @@ class _Trial:
     """
 
     def __init__(self, mapping: MappingFile, log: LogColumns, is_asked: bool) -> None:
-        self.mapping, self.log, self.is_asked = mapping, log, is_asked
+        self.mapping = mapping
+        self.log = log
+        self.is_asked = is_asked
         wanted = [~log.present(None), *map(log.present, log.needed)]
         wanted += [~log.table.column(path).matching(some) for path, some in log.ignore.items()]
         kept = np.flatnonzero(np.all(wanted, axis=0))
@@ -101,7 +103,8 @@ class _Trial:
             return list(values.only(is_kept).take(kept).texts().to_pylist())
 
         columns = mapped_columns(log.table, mapping.operation or mapping.events[0])
-        self.targets, self.rows = set(columns), range(len(kept))
+        self.targets = set(columns)
+        self.rows = range(len(kept))
         self.of = defaultdict[str, Strings](lambda: [None] * len(kept), {t: cells(v) for t, v in columns.items()})
         used = {*mapping.layout.templates, *(path for source in mapping.sources for path in source.paths)}
         used |= {path.partition("[")[0] for path in used}
@@ -111,7 +114,8 @@ class _Trial:
     @property
     def skips_values(self) -> bool:
         """Whether the lines differ in something that the draft does not use."""
-        texts, meanings = [t.text for t in self.log.templates], {t.meaning for t in self.log.templates}
+        texts = [t.text for t in self.log.templates]
+        meanings = {t.meaning for t in self.log.templates}
         varies = any(len({*cells}) > 1 for path, cells in self.spare.items() if not is_named(path, "level"))
         return varies or len(texts) > len(meanings) or any("{}" in text or "..." in text for text in texts)
 
@@ -153,7 +157,8 @@ class _Trial:
     @cached_property
     def reads_from(self) -> list[tuple[int, int]]:
         """Pairs each read with the last earlier write of its value, or else with the first later one."""
-        writes, pairs = defaultdict(list), []
+        writes = defaultdict(list)
+        pairs = []
         for k in self.where("f", "write"):
             writes[self.of["key"][k], self.value(k, "argument")].append(k)
         for k in self.succeeded("read"):
@@ -174,7 +179,8 @@ class _Trial:
         """Without start times or call ids, everything depends on each client making one call at a time."""
         if self.targets & {"start", "duration", "op", "transaction"} or not self.where("f", "read", "cas"):
             return
-        who, begun = self.of["process"], self.where("kind", "invoke")
+        who = self.of["process"]
+        begun = self.where("kind", "invoke")
         if begun:
             if len(self.repeated("kind", self.rows, "invoke")) > max(2, len(begun) / 4):
                 yield Doubt(
@@ -190,7 +196,8 @@ class _Trial:
 
     def repeated(self, target: str, rows: Sequence[int], word: str) -> list[int]:
         """Returns the rows in which a process logs a word twice in succession."""
-        before, repeats = dict[object, str | None](), []
+        before: dict[object, str | None] = {}
+        repeats = []
         for k in rows:
             who = self.of["lock.holder"][k] or self.of["process"][k], self.of["lock.name"][k], self.of["lock.mode"][k]
             repeats += [k] * (before.get(who) == self.of[target][k] == word)
@@ -224,7 +231,9 @@ class _Trial:
             (path,) = self.sources(target)
             if not self.log.has_guessed_unit(path):
                 continue
-            chosen, took, others = self.log.units[path], [int(text) for text in self.of["duration"] if text], []
+            chosen = self.log.units[path]
+            took = [int(text) for text in self.of["duration"] if text]
+            others = []
             for unit in ("ns", "us", "ms", "s"):
                 scale = (UNITS[unit] / UNITS[chosen]) ** sign
                 if sign < 0 and unit != chosen and unit == self._stated_unit("duration"):
@@ -395,7 +404,8 @@ class _Trial:
     def messages(self) -> Iterator[Doubt]:
         """A log is seldom only about its clocks and the delivery of messages."""
         has_clocks = bool(self.targets & {"lamport", "vclock"})
-        has_messages, subject = bool(self.where("kind", "send", "receive")), self.other_subject()
+        has_messages = bool(self.where("kind", "send", "receive"))
+        subject = self.other_subject()
         subject = None if self.is_asked and has_clocks else subject
         if not (has_clocks or has_messages):  # the log may still be joined with one that passes
             if subject or any(map(any_of("@basic_calls").fullmatch, self.words)):

@@ -57,10 +57,12 @@ class Exchange(Parties):
 
         width: how many of the value, the sender and the receiver name a message.
         """
-        first, second = self.log.cells(sent), self.log.cells(got)
+        first = self.log.cells(sent)
+        second = self.log.cells(got)
         sends = [(first[k], self.who[k], self.peer[k]) for k in self.rows[SEND] if first[k]]
         receives = [(second[k], self.peer[k], self.who[k]) for k in self.rows[RECEIVE] if second[k]]
-        senders, distinct = {send[:width]: send[1] for send in sends}, {*sends}
+        senders = {send[:width]: send[1] for send in sends}
+        distinct = {*sends}
         if len(distinct) < len(sends) or any(senders[s[:width]] != s[1] or None in s[:width] for s in sends):
             return 0
         found = [(receive, sender) for receive in receives if (sender := senders.get(receive[:width]))]

@@ -83,7 +83,8 @@ def printed_structures(text: str, *, json: bool = False) -> list[range]:
     """
     structures: list[range] = []
     while opening := (_OPENING_OR_JSON if json else _OPENING).search(text, structures[-1].stop if structures else 0):
-        depth, end = 1, len(text)
+        depth = 1
+        end = len(text)
         for bracket in _BRACKET.finditer(text, opening.end()):
             depth += -1 if bracket["closing"] else 1
             if not depth:
@@ -145,7 +146,8 @@ def rank(path: str, role: str) -> int | None:
     """Ranks how well a column's name suggests a role. 0 is best, and None means not at all."""
     if role.startswith("raft.") and {*listed("@envelope")} & set(path.lower().split(".")[:-1]):
         return None  # a field of a message is not the state of the process
-    names, parts = COLUMNS[role].split(), words(path)
+    names = COLUMNS[role].split()
+    parts = words(path)
     if role == "lock.name" and len(parts) > 1 and (parts[0] not in names or parts[-1] not in listed("@naming")):
         return None  # excludes thread_name and lock_wait
     if role == "key" and parts[1:] and parts[-1] in listed("@property"):

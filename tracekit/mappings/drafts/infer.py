@@ -54,7 +54,10 @@ from tracekit.vocabulary import summarize
 MAX_BYTES = 1 << 24
 MAX_LINE = 1 << 12
 """Longer lines are skipped unless they are JSON, because searching them for words would take too long."""
-SAMPLE, DEPTH, PATHS, SHOWN = 2000, 3, 120, 3
+SAMPLE = 2000
+DEPTH = 3
+PATHS = 120
+SHOWN = 3
 RULED = r"^[ |+-]*--[ |+-]*$|^\(\d+ rows?\)$"
 """Matches the rule that psql draws below its header, and its closing row count."""
 DRAFTED = "drafted = true    # delete this line once you have checked the mapping"
@@ -378,7 +381,8 @@ def _aligned_layout(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
     named = len(set(names)) == len(names) > 2 and all(re.fullmatch(r"[A-Za-z_]+", name) for name in names)
     if not named or not all(len(line.split()) == len(names) and re.search(r"\d", line) for line in lines[1:]):
         return []
-    header, cells = r"\s+".join(names), r"\s+".join(rf"(?<{name}>\S+)" for name in names)
+    header = r"\s+".join(names)
+    cells = r"\s+".join(rf"(?<{name}>\S+)" for name in names)
     return [([f"ignore = '{header}|{RULED}'    # the header", "", "[text]", rf"pattern = '^\s*{cells}'", ""], names)]
 
 

@@ -48,7 +48,8 @@ FEW = 50
 SAMPLE = 5000
 """How many rows of a log a draft is tried on. Messages and clocks are looked for in four times as many, in all."""
 ONLY_EVENTS = "one line per event"
-SHOWN, WIDTH = 3, 20
+SHOWN = 3
+WIDTH = 20
 LIKE_A_PROCESS = re.compile(PROCESS + r"|(\d+ )?\d+\.\d+\.\d+\.\d+(:\d+)?|[\w.-]+:\d{2,5}")
 
 
@@ -88,7 +89,8 @@ def best_of(candidates: Iterable[tuple[Tables, Other]]) -> tuple[Tables, Other] 
     """Returns the first tables that a check can use, or else the first of all. Partial ones give way to their like."""
     best: tuple[Tables, Other] | None = None
     for candidate in candidates:
-        new, old = candidate[0], best[0] if best else None
+        new = candidate[0]
+        old = best[0] if best else None
         completes = old and not new.partial and old.kind in (new.kind, ONLY_EVENTS)
         if not old or (new.checkable and (completes or not old.checkable)):
             best = candidate
@@ -199,7 +201,8 @@ class LogColumns:
         least: one of these meanings must occur.
         share: the share of the column's values that must be known. If it is 0, a fifth of all rows must be.
         """
-        best, most = None, (0 if share else len(self.table) // 5, True)
+        best = None
+        most = (0 if share else len(self.table) // 5, True)
         for path in self.free():
             there = self.words(path)
             known = {word: number for word, number in there.items() if meaning(word, table)}
@@ -207,7 +210,8 @@ class LogColumns:
             fits = {meaning(word, table) for word in known} & set(least) and number >= share * there.total()
             # A logger named StoreClient is on every line too, but never changes.
             if fits and (number, len(there) > 1) > most:
-                best, most = path, (number, len(there) > 1)
+                best = path
+                most = (number, len(there) > 1)
         return best
 
     def take(self, path: PathT) -> PathT:
@@ -281,7 +285,8 @@ class LogColumns:
 
         threads: whether threads act independently, as clients do and a server's threads do not.
         """
-        actors, logs = self.actors(rows, *roles), len(np.unique(self.log))
+        actors = self.actors(rows, *roles)
+        logs = len(np.unique(self.log))
 
         def apart(path: str) -> bool:
             pairs = np.unique(np.stack([self.table.column(path).codes, self.log])[:, rows & self.present(path)], axis=1)
@@ -371,7 +376,8 @@ class LogColumns:
 
     def lines(self, target: str, sources: Sequence[Mapping[str, Any]]) -> list[str]:
         """Does what `line` does for any number of sources."""
-        lines, path = assignment(target, sources), sources[0].get("column") if len(sources) == 1 else None
+        lines = assignment(target, sources)
+        path = sources[0].get("column") if len(sources) == 1 else None
         seen = [] if path in (None, self.file, MEANING) else self.examples(str(path), SHOWN)
         return [f"{lines[0]}    # {clean(', '.join(shorten(text, WIDTH) for text in seen))}"] if seen else lines
 

@@ -26,7 +26,8 @@ from tracekit.trace.run import DEFAULTS
 
 UNREAD = 8
 """A draft shows up to this many messages that have no meaning."""
-CALLS, MESSAGES = "reads and writes", "messages and clocks"
+CALLS = "reads and writes"
+MESSAGES = "messages and clocks"
 HISTORY = "consistency session calls"
 """The families of a history's checks. ``calls`` and ``queue`` stand for the models of ``--model``."""
 
@@ -153,7 +154,9 @@ def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tab
         mapped = [*log.process(fields.rows, "client", "process", threads=True), 'kind = { constant = "internal" }']
     else:
         exchange = Exchange(log, fields.rows)
-        kind, clocks, run = exchange.kind, exchange.clock_lines(), exchange.run_lines()
+        kind = exchange.kind
+        clocks = exchange.clock_lines()
+        run = exchange.run_lines()
         idle = exchange.clocks.name_lines()
         mapped = exchange.process_lines() + exchange.kind_lines() + exchange.message_lines()
         mapped += protocols.known_leader(log, exchange) if "raft.election-safety" in claims else []
@@ -179,7 +182,8 @@ def _intervals(log: LogColumns) -> Tables | None:
     name = log.take(log.named("job", about) or next(iter(about), None))
     if not (start and end and (name or "acquired" in words(start))):
         return None
-    process, lines = log.process(rows, "client", "process", threads=True), []
+    process = log.process(rows, "client", "process", threads=True)
+    lines = []
     for event, time in (("lock.grant", start), ("lock.release", end)):
         lines += ["[[event]]", *process, *assignment("kind", [{"constant": "internal", "when": {time: "*"}}])]
         lines += [f'name = {{ constant = "{event}" }}', *log.line("lock.name", name), *mode]

@@ -36,9 +36,11 @@ def _ends(s: Sentence, act: str) -> dict[str, int | None]:
     to, origin = (first(*map(s.name_after, s.positions(word))) for word in ("to", "from"))
     if (arrow := s.like(ARROWS)) is not None and s.is_process(after := s.name_after(arrow), numbers=True):
         if s.is_process(arrow - 1, numbers=True) and re.fullmatch(ARROW, s.at(arrow).text):
-            to, origin = first(to, after), first(origin, arrow - 1)
+            to = first(to, after)
+            origin = first(origin, arrow - 1)
         else:
-            to, origin = first(to, after), first(origin, after)
+            to = first(to, after)
+            origin = first(origin, after)
     own, peer = (origin, to) if act == "send" else (to, origin)
     is_own = act and own not in (None, peer) and (s.is_process(own) or s.at(own or 0).words)  # not "updated to 5"
     subject = first(*filter(s.is_process, map(s.name_after, s.positions("at by in on"))), own if is_own else None)
@@ -47,7 +49,9 @@ def _ends(s: Sentence, act: str) -> dict[str, int | None]:
 
 def _with_other_values(s: Sentence, reading: Reading) -> Reading:
     """Gives every other value a slot, named after its label or its form. `Exchange` finds out what each is."""
-    slots, counts, label = dict[str, int | None](), Counter[str](), ""
+    slots: dict[str, int | None] = {}
+    counts = Counter[str]()
+    label = ""
     taken = {*reading.slots.values(), s.subject(reading)}
     for k, token in enumerate(s.tokens):
         if not token.variable:
@@ -82,7 +86,8 @@ def snapshot(s: Sentence) -> Reading | None:
     steps = _steps(s, contents, is_message=bool(act))
     marker = [k for k in s.stated("@marker") if not s.in_clause(k, "@relative")]
     if "record" in steps and marker and s.stated_verb("@verbs.message.send") is not None:
-        act, steps = act.replace("send", ""), [*steps, "broadcast"]
+        act = act.replace("send", "")
+        steps = [*steps, "broadcast"]
     if steps == ["done"] and contents is None and len(s.tokens) > 1:
         steps = ["summary"]
     words = [act, "marker" if marker and (act or len(s.tokens) == 1) else "", *steps]
@@ -111,7 +116,9 @@ def _begins_contents(s: Sentence, position: int) -> bool:
 
 def _steps(s: Sentence, contents: int | None, *, is_message: bool) -> list[str]:
     """Returns what a line says about a snapshot, apart from sending or receiving."""
-    records, starts, closes = s.stated_verb("@records"), s.stated("@starts"), s.stated("@closes")
+    records = s.stated_verb("@records")
+    starts = s.stated("@starts")
+    closes = s.stated("@closes")
     is_detailed = records is not None or contents is not None or closes or s.stated("@state")
     channel = s.stated("@in_flight") or (s.stated("@channel") and (is_detailed or not is_message))
     if (s.stated("@summary @total") and not (is_message or channel)) or (

@@ -57,7 +57,9 @@ class Omissions:
     """
 
     def __init__(self, log: LogColumns, parts: Sequence[Part], unmatched: Sequence[str]) -> None:
-        self.log, self.parts, self.padding = log, parts, np.zeros(len(unmatched), np.bool_)
+        self.log = log
+        self.parts = parts
+        self.padding = np.zeros(len(unmatched), np.bool_)
         others = pa.array(unmatched, pa.string())
         self.lines = pa.concat_arrays([log.table.texts.cast(pa.string()), others])
         self.texts = pa.concat_arrays([_with_labels(log, parts), others])

@@ -19,7 +19,8 @@ from tracekit.mappings.mapped import mapped_columns
 from tracekit.mappings.mapping import MappingFile
 from tracekit.mappings.templates import MEANING
 
-MAX_SORTS, EXAMPLES = 6, 200
+MAX_SORTS = 6
+EXAMPLES = 200
 NUMBERED = r"\b([A-Za-z_]+)(?: ?[=:] ?| )\d"
 Columns = Mapping[str, Values]
 
@@ -64,7 +65,8 @@ def _fixed_words(columns: Columns, log: LogColumns) -> Iterator[Doubt]:
 def _name_another(writers: Values, rows: Bool, log: LogColumns) -> bool:
     """Whether each of some lines names a process other than its writer."""
     names = {name for name in writers.labels if not name.isdecimal()}
-    texts, own = log.table.texts.filter(rows)[:EXAMPLES], writers.texts().filter(rows)[:EXAMPLES]
+    texts = log.table.texts.filter(rows)[:EXAMPLES]
+    own = writers.texts().filter(rows)[:EXAMPLES]
     lines = zip(texts.to_pylist(), own.to_pylist(), strict=True)
     return all(names.intersection(re.findall(r"[\w-]+", text)) - {writer} for text, writer in lines)
 
@@ -88,10 +90,8 @@ def _split_processes(mapping: MappingFile, columns: Columns, log: LogColumns) ->
             continue
         pairs = np.unique(np.stack([writers.codes, log.table.column(path).codes])[:, writers.present], axis=1)
         if len(pairs.T) > len(writers.labels) and set(sorts).isdisjoint(writers.labels):
-            reading, evidence = (
-                f"`{path}` is part of a process's name",
-                f"one `{paths[0]}` has several values of `{path}`",
-            )
+            reading = f"`{path}` is part of a process's name"
+            evidence = f"one `{paths[0]}` has several values of `{path}`"
             yield _reading(reading, evidence, {"join": [path, paths[0]]})
 
 
@@ -127,7 +127,8 @@ def _other_terms(columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]]:
 
 def _unseen_terms(columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]]:
     """Two processes may lead at once under different numbers, if followers log these too, as they do ballots."""
-    leads, follows = columns["name"].among(["lock.grant", "lock.keep"]), columns["name"].among(["lock.expire"])
+    leads = columns["name"].among(["lock.grant", "lock.keep"])
+    follows = columns["name"].among(["lock.expire"])
     for label, source, values in _numbers(leads, log):
         of_leaders, of_followers = (set(values.only(rows).labels) for rows in (leads, follows))
         is_process = is_named(label, "process", "time") or label in log.used

@@ -63,7 +63,8 @@ class Parties:
         """Returns the sources that take each act's value from its column."""
         sources = []
         for path in dict.fromkeys(by_act.values()):
-            acts, cells = [act for act in by_act if by_act[act] == path], self.log.cells(path)
+            acts = [act for act in by_act if by_act[act] == path]
+            cells = self.log.cells(path)
             others = [act for act in ACTS if act not in acts and any(cells[k] for k in self.rows[act])]
             key, some = ("unless", others) if INTERNAL in acts else ("when", acts)
             condition = {key: {self.kind: self.words(*some)}} if others else {}
@@ -73,7 +74,8 @@ class Parties:
     def _find_actor(self, rows: Bool) -> dict[str, str]:
         """Returns the column of the process by act. A log that names only senders and receivers has two."""
         log = self.log
-        to, origin = log.named("to"), log.named("from")
+        to = log.named("to")
+        origin = log.named("from")
         actor = log.actor(rows, "process")[0]
         receives = log.table.column(self.kind or "").among(self.words(RECEIVE))
         if to and origin and receives.any() and log.present(to)[receives].all():
@@ -86,7 +88,8 @@ class Parties:
 
     def _restore_order(self) -> str | None:
         """Sorts the sample by a column that numbers each process's events, if a query has shuffled the rows."""
-        log, who = self.log, self.log.cells(self.actor[INTERNAL])
+        log = self.log
+        who = self.log.cells(self.actor[INTERNAL])
         for path in log.ranked("seq") if self.actor[SEND] == self.actor[RECEIVE] else ():
             if all(re.fullmatch(r"[0-9]{1,9}", cell or "") for cell in log.cells(path)):
                 places = [(name or "", int(cell or 0)) for name, cell in zip(who, log.cells(path), strict=True)]
@@ -114,7 +117,8 @@ class Parties:
 
     def find_process(self, rows: Sequence[int], act: str, known: Collection[str] = ()) -> str | None:
         """Finds the column in which these rows name another process. It may be one of the `known` ones."""
-        log, names = self.log, set(self.names)
+        log = self.log
+        names = set(self.names)
         named = [*log.ranked("to" if act == SEND else "from"), *log.ranked("peer")]
         named += [path for path in known if path not in named]
         for path in dict.fromkeys([*named, *log.free()]) if rows else ():

@@ -112,7 +112,9 @@ class Parts:
     """
 
     def __init__(self, log: LogColumns, layout: Sequence[str], about: Collection[str]) -> None:
-        self.log, self.layout, self.about = log, layout, about
+        self.log = log
+        self.layout = layout
+        self.about = about
         self.wanted = subjects_about(about)
         subject, tables, view = Subjects(log).best(self.wanted)
         self.main = Part(subject, tables, layout, view, ~log.present(None))
@@ -131,12 +133,14 @@ class Parts:
             part = self._draft(subject, drafter, left)
             if part is not None and not any(_repeats(part, other) for other in parts):
                 parts.append(part)
-                left, drafter = left & ~part.understood, None
+                left = left & ~part.understood
+                drafter = None
         return parts[1:]
 
     def rivals(self) -> Iterator[Part]:
         """Yields the other subjects that can be read into most of the main subject's rows."""
-        topics, rows = {self.main.subject.topic}, self.main.understood
+        topics = {self.main.subject.topic}
+        rows = self.main.understood
         if self.main.subject not in self.wanted or not rows.any():
             return
         if "lock.mode" in self.main.columns:  # "read" and "write" are the modes of its locks
@@ -155,7 +159,8 @@ class Parts:
     def rival_lines(self, rival: Part) -> list[str]:
         """Writes the table [[otherwise]], which holds a mapping of its own."""
         shared = count(int((rival.understood & self.main.understood).sum()), "line")
-        reading, evidence = f"the log is about {rival.subject.topic}", f"{shared} can also be read in another way"
+        reading = f"the log is about {rival.subject.topic}"
+        evidence = f"{shared} can also be read in another way"
         lines = ["", "# If these tables give another verdict, the result is UNKNOWN. Delete them if they are wrong."]
         lines += ["[[otherwise]]", f"if = {inline(reading)}", f"because = {inline(evidence)}", ""]
         for line in rival.lines(is_asked=True):

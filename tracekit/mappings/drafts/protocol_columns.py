@@ -69,7 +69,8 @@ def _refusals(log: LogColumns, rows: Bool) -> dict[str, list[str]] | None:
 
 def partitions(log: LogColumns) -> Fields | None:
     """Maps appends, deliveries and assignments of partitions, if the log has offsets for them."""
-    rows, delivered = log.present(MEANING), log.meant("partition.deliver")
+    rows = log.present(MEANING)
+    delivered = log.meant("partition.deliver")
     offset = log.take(log.covering(delivered, "offset", share=0.5))
     parts = [log.take(path) for path in log.ranked("part")][:2]
     if not offset or not parts:
@@ -116,7 +117,8 @@ def _role(log: LogColumns) -> str | None:
 
 def raft(log: LogColumns) -> Fields | None:
     """Maps roles, terms, votes and applied commands."""
-    role, voting = log.take(_role(log)), log.meant("vote")
+    role = log.take(_role(log))
+    voting = log.meant("vote")
     group = log.take(next((path for path in log.ranked("raft.group") if len(log.examples(path)) > 1), None))
     applied = _applied_commands(log, group)
     term = log.take(log.named("raft.term") or (number(log) if role else None))
@@ -204,7 +206,8 @@ def _without_hearsay(log: LogColumns) -> Source:
 
 def _applied_commands(log: LogColumns, group: str | None) -> list[str]:
     """Maps the command that a replica applies at each index."""
-    rows, when = log.meant("apply"), {MEANING: ["apply"]}
+    rows = log.meant("apply")
+    when = {MEANING: ["apply"]}
     index, command = (log.covering(rows, role, share=0.3) for role in ("smr.index", "smr.command"))
     if not index or not command:
         return []
@@ -243,7 +246,8 @@ def commit(log: LogColumns) -> Fields | None:
     vote = log.take(log.named("commit.vote"))
     votes = {word: meaning(word, VOTES) for word in log.words(vote)} if vote else {}
     decision = log.take(log.of_words({**UNDECIDED, **DECISIONS}, ("commit", "abort"), 0.95))
-    decided, voted = _meanings(log, "commit", "abort"), _meanings(log, "yes", "no")
+    decided = _meanings(log, "commit", "abort")
+    voted = _meanings(log, "yes", "no")
     if decision:
         known = {word: meant for word in log.words(decision) if (meant := meaning(word, DECISIONS))}
         others = len(known) < len(log.words(decision))
@@ -277,11 +281,13 @@ def _rows_meaning(log: LogColumns, path: str | None, table: Mapping[str, str], w
 
 def _voters(log: LogColumns, txn: str, votes: Bool, commits: Bool) -> list[str]:
     """Returns all voters, if a single log shows each of them voting before every commit."""
-    who, of = next(iter(log.actors(votes, "process")), log.file), log.table.column(txn).codes
+    who = next(iter(log.actors(votes, "process")), log.file)
+    of = log.table.column(txn).codes
     first = np.full(of.max() + 2, len(of))
     np.minimum.at(first, of[commits], np.flatnonzero(commits))
     early = votes & (np.arange(len(of)) < first[of])
-    voters, committed = sorted(log.labels(who, votes)), log.labels(txn, commits)
+    voters = sorted(log.labels(who, votes))
+    committed = log.labels(txn, commits)
     missed = (committed - log.labels(txn, early & log.table.column(who).among([voter])) for voter in voters)
     return [] if log.log.any() or len(voters) > FEW or any(missed) else voters
 
@@ -300,7 +306,8 @@ def lock_mode(log: LogColumns, grants: Bool) -> list[str]:
 
 def lock(log: LogColumns) -> Fields | None:
     """Maps grants and releases, as events of the process that decides them."""
-    rows, grants = log.present(MEANING), log.meant("lock.grant")
+    rows = log.present(MEANING)
+    grants = log.meant("lock.grant")
     refusals = _refusals(log, rows)
     for path, texts in (refusals or {}).items():
         grants &= ~log.table.column(path).among(texts)
@@ -343,7 +350,8 @@ def jobs(log: LogColumns) -> Fields | None:
     job = log.take(log.covering(log.present(MEANING), "job", share=0.5))
     if not job or len(log.words(MEANING)) < 2:
         return None
-    rows, column = log.present(MEANING) & log.present(job), log.table.column(job)
+    rows = log.present(MEANING) & log.present(job)
+    column = log.table.column(job)
     workers = [log.table.column(path).codes for path in log.actors(rows, "client", "process")]
     pairs = np.unique(np.stack([column.codes, log.log, *workers[:1]])[:, rows], axis=1)
     if len(pairs.T) >= 2 * len(column.labels) and all(text.isdecimal() and len(text) < 3 for text in column.labels):
@@ -354,7 +362,8 @@ def jobs(log: LogColumns) -> Fields | None:
 
 def replicas(log: LogColumns) -> Fields | None:
     """Maps the updates that replicas deliver, and their resulting states."""
-    event, update = log.of_words(REPLICAS, ("replica.state",), 0.95), log.named("replica.update")
+    event = log.of_words(REPLICAS, ("replica.state",), 0.95)
+    update = log.named("replica.update")
     if not event or not update:
         return None
     shows = log.table.column(event).among([w for w in log.words(event) if meaning(w, REPLICAS) == "replica.state"])

@@ -13,7 +13,8 @@ from tracekit.mappings.drafts.guesses import CALLS, LOCK_MODES, OUTCOMES, REPLY,
 from tracekit.mappings.drafts.sentences import ARROW, LABELS, Reading, Sentence, first, tokenize
 from tracekit.mappings.templates import DURATION
 
-NAME, NUMBER = r"[\"'].*|\S*\d\S*", r"\d{1,18}"
+NAME = r"[\"'].*|\S*\d\S*"
+NUMBER = r"\d{1,18}"
 _ROW = r"where \w+ = (?P<key>\?)"
 SQL = {
     rf"select (?P<field>\w+) from (?P<table>\S+) {_ROW}(?: for \w+)?(?: ;)?(?: (?:{ARROW}) (?P<value>\S+))?": "read",
@@ -25,7 +26,8 @@ SQL = {
 
 def _takes(s: Sentence, position: int) -> bool:
     """Whether the speaker takes the role at a position, as opposed to mentioning another process or the past."""
-    token, following = s.at(position), position + 1 + (s.at(position + 1).text == ":")
+    token = s.at(position)
+    following = position + 1 + (s.at(position + 1).text == ":")
     if s.in_clause(position, "@hedges @verbs.message.send @mentions_role") or s.at(position - 1).text == "from":
         return False
     if token.says("@vague_role") and (not s.in_clause(position, "@turns") or s.in_clause(position, "@connection")):
@@ -78,7 +80,8 @@ def _term(s: Sentence) -> int | None:
 
 def _vote(s: Sentence) -> Reading | None:
     """Reads a vote that the speaker grants, as opposed to one that it requests or receives."""
-    verb, noun = s.stated_verb("@grants"), s.stated_verb("@vote")
+    verb = s.stated_verb("@grants")
+    noun = s.stated_verb("@vote")
     if verb is None and noun is not None and s.at(noun + 1).text == "for" and not s.positions("@asks"):
         verb = noun
     if verb is None or not s.stated("@vote") or s.positions("@trial @not_for_others"):
@@ -105,7 +108,8 @@ def _apply(s: Sentence) -> Reading | None:
         return None
     if not any(token.variable for token in s.tokens) and len(s.tokens) < 5:
         return Reading("apply", verb)  # the values are in other columns
-    index, command = s.labelled("@smr.index @entry"), s.labelled("@smr.command", loose=True)
+    index = s.labelled("@smr.index @entry")
+    command = s.labelled("@smr.command", loose=True)
     if index is not None and command in (None, index):
         colon = s.like("[:=]", max(index, verb, _term(s) or 0) + 1)
         command = colon + 1 if colon and s.at(colon + 1).text and not s.at(colon - 1).words else s.value_after(verb)
@@ -132,13 +136,16 @@ def raft(s: Sentence) -> Reading | None:
     group = {"group": s.labelled("@raft.group")}
     if applied := _apply(s):
         return applied.with_slots(group)
-    reading, term, known = _vote(s) or leadership(s), _term(s), _known_leader(s)
+    reading = _vote(s) or leadership(s)
+    term = _term(s)
+    known = _known_leader(s)
     if not reading and not known and (action := s.action("raft")):
         is_about_term = term is not None and not s.positions("@smr.index @entry @snapshot")
         fits = is_about_term if action[0] == "term" else not s.positions("@timer @election")
         reading = Reading(*action) if fits else None
     if not reading and (tagged := _tags(s)):
-        reading, known = tagged, None
+        reading = tagged
+        known = None
     reading = reading or known
     return reading and reading.with_slots({"term": term, **group, **(known.slots if known else {})})
 
@@ -190,7 +197,9 @@ def _lock_name(s: Sentence, verb: int, token: int | None, mode: int | None) -> i
 def _lock_mode(s: Sentence) -> int | None:
     """Finds the word for the mode, as in ``read lock``, ``mode=S`` or ``for writing``."""
     for k in s.positions("@lock_modes"):
-        before, word, after = s.at(k - 1), s.at(k), s.at(k + 1)
+        before = s.at(k - 1)
+        word = s.at(k)
+        after = s.at(k + 1)
         if word.words[-1] not in LOCK_MODES or (word.says("@lock") and (word.variable or before.says("@lock on for"))):
             continue  # it is the name of a lock
         announced = len(word.text) > 1 and before.text in ("for", "as", "(")
@@ -204,7 +213,9 @@ def lock(s: Sentence) -> Reading | None:
     """Reads grants and releases of locks."""
     if not (action := _lock_action(s)):
         return None
-    (meaning, verb), token, mode = action, s.labelled("@lock.token"), _lock_mode(s)
+    meaning, verb = action
+    token = s.labelled("@lock.token")
+    mode = _lock_mode(s)
     if mode is None and len(s.tokens) > 1 and s.positions("@shared"):  # a single word serves as the mode itself
         return None
     leases = (s.like(DURATION, k) for k in reversed(s.positions("@lock.lease_ns for")) if meaning != "release")
@@ -214,7 +225,8 @@ def lock(s: Sentence) -> Reading | None:
 
 def job(s: Sentence) -> Reading | None:
     """Reads the start or end of a job, as a lock that its worker holds."""
-    ends, begins = s.stated("@job_ends"), s.stated_verb("@job_begins")
+    ends = s.stated("@job_ends")
+    begins = s.stated_verb("@job_begins")
     if begins is None and s.at(0).says("@job") and s.tokens[-1].says("@vague_role"):  # "job active", not "active job"
         begins = s.stated_verb("@vague_role")
     if (verb := first(*ends, begins)) is None or not s.about("@job"):
@@ -229,10 +241,13 @@ def partition(s: Sentence) -> Reading | None:
     """Reads appends to partitions, deliveries from them, and their assignment to consumers."""
     if not (action := s.action("partition")) or not s.about("@partition offset"):
         return None
-    name, topic = s.labelled("@partition"), s.labelled("topic", loose=True)
+    name = s.labelled("@partition")
+    topic = s.labelled("topic", loose=True)
     where = first(*(k for k in s.positions("to from on in") if k > action[1])) or action[1]
     if name is None and (bracket := s.like(r"\[", where)) and s.at(bracket + 1).text.isdecimal():
-        name, topic = bracket + 1, bracket - 1  # orders [0]
+        # orders [0]
+        name = bracket + 1
+        topic = bracket - 1
     dashed = (s.like(r"\[?[\w.-]+-\d+(?:,.*)?", start) for start in (where, action[1]))  # orders-0
     name = first(name, *dashed, s.value_after(action[1]))
     slots = {
@@ -247,7 +262,8 @@ def queue(s: Sentence) -> Reading | None:
     """Reads operations on a queue, and the generation of ids."""
     if not (action := s.action("queue")):
         return None
-    name, member = s.labelled("queue", loose=True), first(s.labelled("@member"), s.like(NAME, action[1] + 1))
+    name = s.labelled("queue", loose=True)
+    member = first(s.labelled("@member"), s.like(NAME, action[1] + 1))
     return Reading(*action, {"queue": None if name == action[1] else name, "element": member})
 
 

@@ -24,7 +24,9 @@ from tracekit.mappings.drafts.guesses import CLOCK, any_of, listed, printed_stru
 from tracekit.mappings.drafts.shapes import PROCESS
 from tracekit.mappings.templates import DURATION, QUOTED, WORD, Template, compile_template
 
-MAX_SHAPES, MAX_TEMPLATES, MAX_TOKENS = 5000, 200, 120
+MAX_SHAPES = 5000
+MAX_TEMPLATES = 200
+MAX_TOKENS = 120
 _TOKEN = re.compile(
     rf"(?P<value>{DURATION}|\d+(?=\.\.\d)|{CLOCK}|\[[\w.-]*\d(?:, ?[\w.-]*\d)+\]|\[\])|(?P<quoted>(?<!\w)(?:{QUOTED}))"
     rf"|[-=]+>|<-+|[:.]|(?P<word>{WORD})|\S"
@@ -187,13 +189,15 @@ class Sentence:
         """Returns the text with slots for its values. Unless `whole`, it ends after the last clause that matters."""
         slots = {} if reading is None else {k: name for name, k in reversed([*reading.slots.items()]) if k is not None}
         last = MAX_TOKENS if whole or reading is None else self.at(max([reading.verb, *slots])).clause
-        parts, skip = list[str](), 0
+        parts: list[str] = []
+        skip = 0
         for position, token in enumerate(self.tokens):
             if position < skip:
                 continue
             if token.clause > last or position == MAX_TOKENS - 1:
                 return "".join(parts) + " ..."
-            name, before = slots.get(position, ""), self.at(position - 1).text
+            name = slots.get(position, "")
+            before = self.at(position - 1).text
             skip = position + 1
             skip = MAX_TOKENS if re.fullmatch(r"\w+\.\.\.", name) else skip
             while name.endswith(",...") and self.at(skip).text == "," and self.at(skip + 1).variable:
@@ -217,13 +221,18 @@ def tokenize(text: str) -> Iterator[Token]:
     for _ in range(MAX_TOKENS):
         if not (match := _TOKEN.search(text, end)):
             return
-        piece, kind, label = match[0], match.lastgroup, match[0].partition(":")[0]
+        piece = match[0]
+        kind = match.lastgroup
+        label = match[0].partition(":")[0]
         gap = " " if 0 < end < match.start() else ""
         row = text[:end].lower().endswith("values")  # a row in SQL, not a vector clock
         if kind == "value" and piece[0] in "{[(<" and (row or any_of("@field").search(piece.lower())):
-            piece, kind = piece[0], None
+            piece = piece[0]
+            kind = None
         elif kind == "quoted" and " " in piece and re.search(r"(?:^\[?|\] \[?|msg=|message=)$", text[: match.start()]):
-            piece, kind = piece[0], None  # the whole message is quoted
+            # the whole message is quoted
+            piece = piece[0]
+            kind = None
         elif kind == "word" and label.lower() in LABELS and label.lower() not in listed("@key_prefix"):
             piece = label  # term:3
         plain = kind and re.fullmatch(r"[\"']?[A-Za-z_-]+[\"']?" if " " in text else r"[A-Za-z_.-]+", piece)
@@ -254,7 +263,8 @@ def mine(sentences: Sequence[Sentence], read: Reader) -> list[Template]:
     templates: list[Template] = []
     fitted: dict[int, Template] = {}
     for position in [*range(len(sentences))] * 2:  # a later template may capture an earlier sentence
-        reading, fit = readings[position], fitted.get(position)
+        reading = readings[position]
+        fit = fitted.get(position)
         meaning, slots = (reading.meaning, {*reading.slots.values()} - {None}) if reading else ("", set())
         right = fit.meaning == meaning and len(fit.expression.groups) >= len(slots) if fit else not meaning
         if right or len(templates) == MAX_TEMPLATES:

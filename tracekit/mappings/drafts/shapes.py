@@ -15,8 +15,10 @@ PROCESS = r"[A-Za-z]+[-_]?\d{1,3}"
 
 MIN_SHARE = 0.7
 """The share of lines that must have a part."""
-SAMPLE, MAX_LINE, MAX_PART = 2000, 1000, 200
-"""The limits on lines examined, on characters per line, and on characters in which the next part must end."""
+# The limits on lines examined, on characters per line, and on characters in which the next part must end.
+SAMPLE = 2000
+MAX_LINE = 1000
+MAX_PART = 200
 LEVELS = any_of("@levels").pattern
 PARTS = (
     *((rf"(?:{expression})(?!\d)", "time", r"\S+") for expression, _ in TIMES),
@@ -56,7 +58,8 @@ LOOKS = (
 )  # fmt: skip
 """Words whose form shows what they are."""
 WORD = re.compile(r"\[[^\]]*\]|\S+")
-OPENING, CLOSING = "\"'([{<", "\"')]}>,;:."
+OPENING = "\"'([{<"
+CLOSING = "\"')]}>,;:."
 KEYED = re.compile(r"([A-Za-z][\w.-]{0,60})'?(=|: ?)(\"[^\"]*\"|\[[^\]]*\]|[^\s,;]*)")
 TOOK = re.compile(rf"\b({any_of('@duration').pattern}) \d+(?:\.\d+)?[mnuµ]?s\b")
 MAX_KEYS = 60
@@ -81,7 +84,9 @@ def patterns_of(lines: Sequence[str]) -> list[str]:
         ]
     stamped = [line for line in rests if re.search(r"\d\d:\d\d:\d\d", line[:MAX_PART])]
     rests = stamped if len(stamped) * 5 > len(rests) else rests  # the rest are banners and stack traces
-    pattern, names, later = "^", Counter[str](), []
+    pattern = "^"
+    names = Counter[str]()
+    later = []
     while names.total() < 10:
         # every line with a time is an event, so later parts must match all of them
         least = 1 if names["time"] else MIN_SHARE
@@ -103,7 +108,8 @@ def patterns_of(lines: Sequence[str]) -> list[str]:
         pattern += gap
         expression = re.compile(look + gap)
         rests = [line[match.end() :] for line in rests if (match := expression.match(line))]
-    keyed, worded = _pairs_pattern(rests, names.copy()), _words_pattern(rests, names.copy())
+    keyed = _pairs_pattern(rests, names.copy())
+    worded = _words_pattern(rests, names.copy())
     messages = [keyed, TEXT, worded] if keyed.startswith(f"(?<{PAIRS}>") else [TEXT, keyed, worded]
     messages = [JSON] * (_share(r'[^{]*\{"', rests) >= MIN_SHARE) + messages
     return [pattern + message for message in messages if message and "(?<" in pattern + message] + later
@@ -111,7 +117,8 @@ def patterns_of(lines: Sequence[str]) -> list[str]:
 
 def columns_of(rows: Sequence[Sequence[str]]) -> list[str]:
     """Names the columns of a table without a header, by the form of their cells."""
-    columns, names = [set(cells) - {""} for cells in zip(*rows, strict=True)], Counter[str]()
+    columns = [set(cells) - {""} for cells in zip(*rows, strict=True)]
+    names = Counter[str]()
     looks = (*LOOKS, (rf"(?i)(?:[cptw]|{any_of('@caller').pattern})[-_]?\d+", "client"))
     guessed = [
         next((name for look, name in looks if cells and all(re.fullmatch(look, cell) for cell in cells)), "column")
@@ -141,9 +148,11 @@ def keys_of(lines: Sequence[str]) -> list[str]:
 
     A key that says what happened is left out if any line has it first inside a printed structure.
     """
-    counts, printed = Counter[str](), set[str]()
+    counts = Counter[str]()
+    printed: set[str] = set()
     for line in lines[:SAMPLE]:
-        pairs, structures = list(KEYED.finditer(line[:MAX_LINE])), printed_structures(line[:MAX_LINE])
+        pairs = list(KEYED.finditer(line[:MAX_LINE]))
+        structures = printed_structures(line[:MAX_LINE])
         counts.update(match[1] for match in pairs)
         first = {match[1]: match.start() for match in reversed(pairs)} if structures else {}
         printed.update(key for key, start in first.items() if any(start in structure for structure in structures))
@@ -179,7 +188,9 @@ def _words_pattern(rests: Sequence[str], names: Counter[str]) -> str:
     columns = [[tokens[position] for tokens in alike] for position in range(length)]
     if not all(map(_is_regular, columns)):  # the messages are of different kinds
         return ""
-    written, before, known = [], "", len(names)
+    written = []
+    before = ""
+    known = len(names)
     for position, tokens in enumerate(columns):
         if len(set(tokens)) == 1 and re.fullmatch(r"\W*([A-Za-z]{2,})?\W*", tokens[0]):
             written.append(re.escape(tokens[0]))

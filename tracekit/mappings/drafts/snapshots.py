@@ -51,7 +51,10 @@ class _Snapshots:
     """
 
     def __init__(self, log: LogColumns, exchange: Exchange, marker: Condition) -> None:
-        self.log, self.exchange, self.marker, self.kind = log, exchange, marker, str(exchange.kind)
+        self.log = log
+        self.exchange = exchange
+        self.marker = marker
+        self.kind = str(exchange.kind)
         self.markers = markers = {*self.where(marker)}
         self.arrivals = [k for k in exchange.rows[RECEIVE] if k in markers]
         self.transfers = [k for act in (SEND, RECEIVE) for k in exchange.rows[act] if k not in markers]
@@ -118,7 +121,8 @@ class _Snapshots:
     # Channel states
 
     def _find_lists(self) -> tuple[str | None, dict[int, Any]]:
-        log, rows = self.log, self.rows("channel") + self.rows("done")
+        log = self.log
+        rows = self.rows("channel") + self.rows("done")
         for path in log.free():
             text = " ".join(log.cells(path)[k] or "" for k in rows)
             if "[" in text or (is_named(path, "contents") and not all(map(AMOUNT.fullmatch, text.split()))):
@@ -143,8 +147,11 @@ class _Snapshots:
     @cached_property
     def in_flight(self) -> dict[int, list[int]]:
         """For each row with a channel's state, the receives on that channel since its process last recorded."""
-        who, since, found = self.exchange.who, defaultdict[object, list[int]](list), {}
-        records, states = {*self.records}, {*self.where({MEANING: self.events["channel_state"]})}
+        who = self.exchange.who
+        since = defaultdict[object, list[int]](list)
+        found = {}
+        records = {*self.records}
+        states = {*self.where({MEANING: self.events["channel_state"]})}
         for k, act in enumerate(self.exchange.acts):
             if act == RECEIVE and k not in self.markers:
                 since[who[k]].append(k)
@@ -186,7 +193,8 @@ class _Snapshots:
 
     def tables(self) -> Tables:
         """Writes a table for the first event of each line, and one for each event that a line may add to that."""
-        log, exchange = self.log, self.exchange
+        log = self.log
+        exchange = self.exchange
         later = {name: {MEANING: [w for w in some if w in exchange.kinds]} for name, some in self.events.items()}
         first = {name: [word for word in some if word not in exchange.kinds] for name, some in self.events.items()}
         names = [{"constant": "snapshot.marker", "when": self.of_markers(SEND, RECEIVE)}]
@@ -213,7 +221,8 @@ class _Snapshots:
 
     def _leaves_out_channels(self) -> bool:
         """Whether some channels have no line for their state, because they are empty or their messages are noted."""
-        stated, last = {self.channel[k] for k in self.in_flight}, {self.exchange.who[k]: k for k in self.records}
+        stated = {self.channel[k] for k in self.in_flight}
+        last = {self.exchange.who[k]: k for k in self.records}
         silent = {self.channel[k]: k for k in self.arrivals if self.channel[k] not in stated}
         received = (k for k in self.transfers if self.exchange.acts[k] == RECEIVE)
         missed = any(last.get(self.exchange.who[k], k) < k < silent.get(self.channel[k], 0) for k in received)
@@ -221,7 +230,8 @@ class _Snapshots:
 
     def _messages(self) -> list[str]:
         """Writes the peers and the ids. Without ids, equal messages on a channel are matched in order."""
-        log, exchange = self.log, self.exchange
+        log = self.log
+        exchange = self.exchange
         peers = exchange.peer_sources()
         if self.broadcasts:
             path = exchange.peers.get(SEND, "")
@@ -237,7 +247,9 @@ class _Snapshots:
 
     def _fields(self, events: Condition) -> list[str]:
         """Writes the fields of the given events, each with the meanings of its lines. Several make the first table."""
-        log, exchange, is_first = self.log, self.exchange, len(events) > 1
+        log = self.log
+        exchange = self.exchange
+        is_first = len(events) > 1
         fields = defaultdict[str, list[Source]](list, {"snapshot.id": [self._snapshot_id()]})
         summed, counts = self.summary
         values = {
@@ -272,7 +284,8 @@ class _Snapshots:
 
     def _snapshot_id(self) -> Source:
         """Without an id, there is one snapshot, unless every channel has several markers."""
-        log, rows = self.log, [*self.arrivals, *self.records, *self.in_flight]
+        log = self.log
+        rows = [*self.arrivals, *self.records, *self.in_flight]
         sorts = {path: {log.cells(path)[k] or "" for k in self.transfers} for path in (*self.marker, MEANING)}
         unless = {
             path: sorted(some) for path, some in sorts.items() if some.isdisjoint(log.cells(path)[k] for k in rows)
@@ -284,7 +297,8 @@ class _Snapshots:
 
     def _totals(self, state: str | None, messages: dict[str, Any]) -> dict[str, list[Source]]:
         """Finds the balances of processes, or a stated total that is near the sum of the recorded states."""
-        log, balances = self.log, []
+        log = self.log
+        balances = []
         if initial := self.number_in(self.rows("init"), "balance", "amount"):
             balances.append(self.number(initial, when={MEANING: self.meanings("init")}))
         if (balance := self.number_in(self.transfers, "balance")) and balance != self.amount:
@@ -305,15 +319,20 @@ class _Snapshots:
 
     def _questions(self) -> list[str]:
         """Asks about what would be a bug in every process, and so is more likely a misreading."""
-        who, peer, acts, questions = self.exchange.who, self.exchange.peer, self.exchange.acts, {}
+        who = self.exchange.who
+        peer = self.exchange.peer
+        acts = self.exchange.acts
+        questions = {}
         counts = Counter[object](who[k] for k in self.records) + Counter(self.channel[k] for k in self.in_flight)
-        snapshots, end = max(Counter(self.channel[k] for k in self.arrivals).values()), self.arrivals[-1]
+        snapshots = max(Counter(self.channel[k] for k in self.arrivals).values())
+        end = self.arrivals[-1]
         last = [who[k] for k in self.records if k > end] + [self.channel[k] for k in self.in_flight if k > end]
         first = {who[k]: k for k in sorted(self.markers, reverse=True) if acts[k] == SEND}
         late = {who[k]: k > first.get(who[k], k) for k in reversed(self.records)}
         if any(counts[what] > snapshots for what in last) or (late and all(late.values())):
             questions["name"] = "Is each of these lines the moment at which a state is recorded, or a later report?"
-        known, listed = {*self.plain(self.item, self.transfers)}, [name for k in self.lists for name in self.listed(k)]
+        known = {*self.plain(self.item, self.transfers)}
+        listed = [name for k in self.lists for name in self.listed(k)]
         if sum(name in known for name in listed) < MOST * len(listed) - all(map(str.isdecimal, listed)):
             questions["snapshot.item"] = (
                 "The channel states use different names for messages. Which column holds those names?"

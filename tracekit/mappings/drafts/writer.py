@@ -36,20 +36,25 @@ class Writer:
         about: Collection[str],
         unmatched: Callable[[], list[str]],
     ) -> None:
-        self.top, self.layout, self.unmatched, self.files = top, layout, unmatched, log.log
+        self.top = top
+        self.layout = layout
+        self.unmatched = unmatched
+        self.files = log.log
         self.ignored: list[str] = []
         if repeats := echoes.in_rows(log):
             own = ~repeats[0]
             self.parts = Parts(log.select(own), layout, about)
             if self.parts.main.subject.is_calls and self.parts.main.can_decide:
-                self.ignored, self.files = [repeats[1]], log.log[own]
+                self.ignored = [repeats[1]]
+                self.files = log.log[own]
                 return
         self.parts = Parts(log, layout, about)
 
     def write(self, ignored: Sequence[str]) -> Tables:
         """Returns the mapping. ignored: patterns for lines that were removed from the log."""
         main = self.parts.main
-        lines, parts = main.lines(is_asked=self.parts.is_asked), [main]
+        lines = main.lines(is_asked=self.parts.is_asked)
+        parts = [main]
         if main.tables.checkable and main.mapping is not None:
             lines, parts = self._with_other_subjects(lines)
         top = [*self.top, *self._ignore_line(parts, ignored)]
@@ -61,7 +66,8 @@ class Writer:
 
     def _with_other_subjects(self, lines: list[str]) -> tuple[list[str], list[Part]]:
         """Adds the subjects of the other rows, what is still left out, and the rivals."""
-        parts, doubts = [self.parts.main], list[Doubt]()
+        parts = [self.parts.main]
+        doubts: list[Doubt] = []
         for other in self.parts.coexisting():
             if conditions := self.parts.conditions([*parts, other]):
                 parts.append(other)

@@ -99,7 +99,8 @@ class Database:
     def drop(self) -> None:
         """Drops the table if `create` made it, even if that was interrupted. Raises TracekitError TK506."""
         if self._may_exist:
-            summary, advice = "the table for the recording could not be dropped", f"run DROP TABLE {self.table.name}"
+            summary = "the table for the recording could not be dropped"
+            advice = f"run DROP TABLE {self.table.name}"
             with uninterrupted(), self._administer(summary, f"{advice} yourself") as connection:
                 self.table.drop(connection, checkfirst=True)
 
@@ -114,7 +115,8 @@ class Database:
 
 def _driver_arguments(url: sa.URL, timeout: float) -> dict[str, Any]:
     """DB-API has no standard way to set a timeout. A client that hangs would keep its transaction's locks."""
-    driver, seconds = url.get_driver_name(), math.ceil(timeout)
+    driver = url.get_driver_name()
+    seconds = math.ceil(timeout)
     if url.get_backend_name() == "sqlite":
         return {"timeout": timeout}
     if driver == "psycopg":  # Its prepared statements would stay on pooled connections, and clash with those of others.
@@ -133,7 +135,9 @@ class SqlClient:
     """
 
     def __init__(self, connection: sa.Connection, table: sa.Table, prologue: Sequence[str]) -> None:
-        self._connection, self._table, self._prologue = connection, table, prologue
+        self._connection = connection
+        self._table = table
+        self._prologue = prologue
 
     @contextmanager
     def transaction(self) -> Iterator[sa.Connection]:

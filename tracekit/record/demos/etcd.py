@@ -39,7 +39,8 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
 
 
 def _inject_faults(nemesis: Nemesis) -> None:
-    cluster, outcomes = nemesis.cluster, nemesis.history.outcomes
+    cluster = nemesis.cluster
+    outcomes = nemesis.history.outcomes
 
     def wait_for_more(kind: str, number: int) -> None:
         goal = outcomes[kind] + number

@@ -67,7 +67,8 @@ def race(url: str, level: str, name: str, say: Callable[[str], None]) -> Trace:
     """x and y are 1. c1 reads; c2 reads, writes and commits; c1 writes and tries to commit."""
     from tracekit.record.databases.sql import Database, parse
 
-    dialect, database = parse(url).get_backend_name(), Database(url, level)
+    dialect = parse(url).get_backend_name()
+    database = Database(url, level)
     database.create()
     history = History(Run(system=dialect, model=MODEL, claims=claims(dialect, level, MODEL)))
     c1, c2 = (Session(client, history, partial(database.connect, WAIT_LIMIT_S)) for client in ("c1", "c2"))

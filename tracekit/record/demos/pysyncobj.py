@@ -23,14 +23,16 @@ from tracekit.trace.join import join
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.trace import Trace
 
-BROKEN, FIXED = "0.3.10", "0.3.17"
+BROKEN = "0.3.10"
+FIXED = "0.3.17"
 
 
 def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
     """Runs the same steps with both releases."""
     analyses = []
     for version in (BROKEN, FIXED):
-        library, path = release(version, say), folder / f"{version}.parquet"
+        library = release(version, say)
+        path = folder / f"{version}.parquet"
         say(f"starting 3 servers of PySyncObj {version}")
         with SyncObjCluster(library) as cluster:
             _change_leader_after_commit(cluster, say)

@@ -25,7 +25,8 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
 
 
 def _lose_write(cluster: RedisCluster, stage: Stage) -> None:
-    c1, c2 = stage.client("c1", "n1"), stage.client("c2", "n2")
+    c1 = stage.client("c1", "n1")
+    c2 = stage.client("c2", "n2")
     c1("write", "x", 1)
     cluster.wait_for("the replica to have x", lambda: cluster.ask("n2", "DBSIZE"))
     with stage.nemesis.partition("n1"):
@@ -36,7 +37,8 @@ def _lose_write(cluster: RedisCluster, stage: Stage) -> None:
 
 
 def _lock_twice(cluster: RedisCluster, stage: Stage) -> None:
-    c1, c2 = stage.client("c1", "n1"), stage.client("c2", "n2")
+    c1 = stage.client("c1", "n1")
+    c2 = stage.client("c2", "n2")
     with stage.nemesis.partition("n1"):
         c1("acquire", "printer", 1)
         with stage.nemesis.kill("n1"):

@@ -24,7 +24,9 @@ class Stage(ExitStack):
 
     def __init__(self, system: System, cluster: Cluster, workload: str, path: Path, say: Callable[[str], None]) -> None:
         super().__init__()
-        self._system, self._cluster, self._say = system, cluster, say
+        self._system = system
+        self._cluster = cluster
+        self._say = say
         self._history = History(Run(system=system.name, n=len(cluster.nodes), model=system.workloads[workload].model))
         self._history.name_server = name_nodes(cluster)
         self.nemesis = Nemesis(cluster, self._history, say)

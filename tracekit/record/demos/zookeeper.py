@@ -15,7 +15,8 @@ from tracekit.record.systems.zookeeper import SYSTEM, ZooKeeperCluster
 def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
     """Makes the same calls twice: without sync, and with it."""
     require(SYSTEM.library)
-    stale, synced = folder / "stale-read.parquet", folder / "with-sync.parquet"
+    stale = folder / "stale-read.parquet"
+    synced = folder / "with-sync.parquet"
     say("starting 3 ZooKeeper servers")
     with ZooKeeperCluster(3, sync_limit=2 * WAIT_LIMIT_S) as cluster:
         # A local read never waits for the delay, so the delay can be longer than any hiccup of this machine.
@@ -33,7 +34,8 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
 def _read_behind_delay(cluster: ZooKeeperCluster, stage: Stage, reads: str, delay: float) -> None:
     leader = cluster.leader()
     follower = cluster.others(leader)[0]
-    c1, c2 = stage.client("c1", leader), stage.client("c2", follower, reads=reads)
+    c1 = stage.client("c1", leader)
+    c2 = stage.client("c2", follower, reads=reads)
     c1("write", "x", 1)
     cluster.wait_for("the follower to have 1", lambda: c2("read", "x") == 1)
     with stage.nemesis.delay(follower, delay):

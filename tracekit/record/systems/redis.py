@@ -29,7 +29,8 @@ class Redirected(Rejected):
     def __init__(self, reply: str) -> None:
         super().__init__(reply)
         host, _, port = reply.split()[-1].rpartition(":")
-        self.address, self.asking = (host, int(port)), reply.startswith("ASK")
+        self.address = (host, int(port))
+        self.asking = reply.startswith("ASK")
 
 
 class Connection:
@@ -45,7 +46,8 @@ class Connection:
         timeouts = {"socket_timeout": timeout, "socket_connect_timeout": timeout}
         self._connection = ConnectionPool.from_url(url, decode_responses=True, protocol=2, **timeouts).make_connection()
         if address:
-            self._connection.host, self._connection.port = address[0] or self._connection.host, address[1]
+            self._connection.host = address[0] or self._connection.host
+            self._connection.port = address[1]
 
     def __call__(self, *command: object) -> Any:
         """Runs a command. Raises Rejected if it was not sent or the server refuses it, and otherwise OSError."""
@@ -108,7 +110,8 @@ class RedisClient:
 
     def _run(self, key: str, *command: object) -> Any:
         """Runs a command on the node that serves its key. A redirected command has not run, so it may be sent again."""
-        address, asking = self._owners.get(key), False
+        address = self._owners.get(key)
+        asking = False
         for _ in range(MAX_REDIRECTS + 1):
             if address not in self._connections:
                 self._connections[address] = self._open(address)
@@ -118,7 +121,8 @@ class RedisClient:
                     self._connections[address]("ASKING")
                 return self._connections[address](*command)
             except Redirected as redirect:
-                address, asking = redirect.address, redirect.asking
+                address = redirect.address
+                asking = redirect.asking
                 if not asking:
                     self._owners[key] = address
         raise Rejected(f"more than {MAX_REDIRECTS} redirects in a row")

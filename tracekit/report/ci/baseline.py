@@ -58,7 +58,8 @@ class Baseline:
 
     def apply(self, run: CheckedRun, widen: bool = False) -> CheckedRun:
         """Marks the run's known violations. widen: first add all its violations to the baseline."""
-        accepted, exceeded = {}, {}
+        accepted = {}
+        exceeded = {}
         for check in (check for check in run.result.required if check.verdict is Verdict.VIOLATED):
             if widen:
                 self._widen(run, check)

@@ -10,8 +10,10 @@ from tracekit.base.ci_commands import defuse
 from tracekit.base.words import clean, count
 from tracekit.report.ci.outcome import Case, Outcome, Status, shorten, within
 
-ANNOTATIONS, MESSAGE_BYTES, SUMMARY_BYTES = 10, 4_000, 1 << 20
-"""GitHub keeps ten annotations of each level for a step, cuts long ones, and drops a summary above 1 MiB."""
+# GitHub keeps ten annotations of each level for a step, cuts long ones, and drops a summary above 1 MiB.
+ANNOTATIONS = 10
+MESSAGE_BYTES = 4_000
+SUMMARY_BYTES = 1 << 20
 MESSAGE = str.maketrans({"%": "%25", "\r": "%0D", "\n": "%0A"})
 PROPERTY = MESSAGE | str.maketrans({":": "%3A", ",": "%2C"})
 

@@ -239,7 +239,8 @@ class Outcome:
 
 def shorten(text: str, size: int) -> str:
     """Cuts text to `size` bytes of UTF-8. The middle goes, because an explanation ends with the broken rule."""
-    data, gap = text.encode(), " [...] "
+    data = text.encode()
+    gap = " [...] "
     half = (size - len(gap)) // 2
     return text if len(data) <= size else (data[:half] + gap.encode() + data[-half:]).decode(errors="ignore")
 

@@ -18,8 +18,10 @@ LEVELS = {Status.UNREADABLE: "error", Status.VIOLATED: "error", Status.UNKNOWN: 
 """Violations in the baseline are left out, because GitHub ignores `suppressions` and would open an alert for each."""
 FINGERPRINT = "tracekit/v1"
 """GitHub's upload computes `primaryLocationLineHash` itself, and warns about any other value."""
-RESULTS, STEPS, BYTES = 5_000, 1_000, 9_000_000
-"""GitHub shows 5,000 results with 1,000 steps each, and refuses a file above 10 MB."""
+# GitHub shows 5,000 results with 1,000 steps each, and refuses a file above 10 MB.
+RESULTS = 5_000
+STEPS = 1_000
+BYTES = 9_000_000
 ESCAPES = str.maketrans({"\\": "\\\\", "[": "\\[", "]": "\\]", "{": "{{", "}": "}}"})
 """In a message, brackets make links and braces placeholders (3.11.5, 3.11.6)."""
 

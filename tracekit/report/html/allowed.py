@@ -17,8 +17,9 @@ from tracekit.execution import Execution
 from tracekit.report.html.article import Article
 from tracekit.report.html.packing import plain
 
-MAX_OPERATIONS, MAX_EVENTS = 1_000, 200_000
-"""How many operations are explained, in runs of up to what size. Each takes about a millisecond."""
+# How many operations are explained, in runs of up to what size. Each takes about a millisecond.
+MAX_OPERATIONS = 1_000
+MAX_EVENTS = 200_000
 
 
 def explanations(result: RunResult, execution: Execution, articles: Sequence[Article]) -> list[dict[str, Any]]:

@@ -53,7 +53,8 @@ class Article:
         """The steps of the story, each with its role: ``culprit``, ``rival``, ``cause`` or none."""
         if self.story is None:
             return []
-        steps, witness = self.story.story, {event.event for event in self.story.events}
+        steps = self.story.story
+        witness = {event.event for event in self.story.events}
         roles = ["rival" if step.rival else "" if step.event in witness else "cause" for step in steps]
         named = [k for k, step in enumerate(steps) if step.event == self.story.culprit]
         if named and self.check.verdict in (Verdict.VIOLATED, Verdict.UNKNOWN):  # Other pictures blame nothing.

@@ -43,10 +43,12 @@ def in_order(execution: Execution, times: Times) -> Rows:
     Clocks may contradict messages, so a receive counts as no earlier than its send. Events on a cycle of messages are
     sorted by time.
     """
-    program, order = execution.program_order, execution.happens_before
+    program = execution.program_order
+    order = execution.happens_before
     position = inverse_permutation(program.rows)
     edges = order.edges()
-    sources, targets = position[edges.sources], position[edges.targets]
+    sources = position[edges.sources]
+    targets = position[edges.targets]
     time = np.where(times.present, times.values, times.origin)[program.rows]
     for _ in range(MAX_ROUNDS):
         for start, end in pairwise(program.starts.tolist()):

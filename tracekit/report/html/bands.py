@@ -60,7 +60,8 @@ def phase_changes(execution: Execution) -> Changes | None:
         before = np.where(role_row >= 0, last_recorded(execution, column.present)[role_row], -1)
         leads &= np.where(before >= 0, column.values[before], -1) == number  # Entering another phase ends leadership.
     down = trace.kind[rows] == Kind.CRASH
-    number, leads = np.where(down, -1, number), leads & ~down
+    number = np.where(down, -1, number)
+    leads = leads & ~down
     process = trace.process[rows]
     new = np.ones(len(rows), np.bool_)
     new[1:] = (process[1:] != process[:-1]) | (number[1:] != number[:-1]) | (leads[1:] != leads[:-1])
@@ -90,7 +91,8 @@ def fault_rows(execution: Execution) -> Rows:
 
 def faults(columns: Columns) -> dict[str, Any]:
     """The faults, each with the numbers of the events that start and end it. ``end`` is None if none does."""
-    trace, number = columns.trace, columns.number
+    trace = columns.trace
+    number = columns.number
     rows = columns.execution.derive(fault_rows).tolist()
     omitted = int(trace.is_kind(*FAULTS).sum()) - len(rows)
     unended = int(number[rows[-1]]) if omitted else None  # An omitted event may have ended it.

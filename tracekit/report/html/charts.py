@@ -49,8 +49,10 @@ def charts(execution: Execution) -> list[Figure]:
 
 def latency(execution: Execution) -> Figure | None:
     """The latency of successful operations in seconds, by start time. Of many, the slowest per interval is shown."""
-    times, operations = execution.derive(Times), execution.operations
-    begun, ended = operations.invoke, operations.completion
+    times = execution.derive(Times)
+    operations = execution.operations
+    begun = operations.invoke
+    ended = operations.completion
     known = (operations.outcome == Outcome.OK) & (begun >= 0) & times.present[begun] & times.present[ended]
     if times.unit != "ns" or not known.any():
         return None
@@ -111,7 +113,8 @@ def staleness(execution: Execution) -> Figure | None:
         return None
     measured = execution.derive(staleness_of)
     known = measured.behind_ns >= 0
-    begun, behind = measured.begun(measured.reads[measured.stale])[known], measured.behind_ns[known]
+    begun = measured.begun(measured.reads[measured.stale])[known]
+    behind = measured.behind_ns[known]
     if not len(begun):
         return None
     dots = _dots(execution, begun, behind / 1e9, "stale reads")
@@ -120,7 +123,8 @@ def staleness(execution: Execution) -> Figure | None:
 
 def messages(execution: Execution) -> Figure | None:
     """A heat map of the number of messages between each pair of the busiest processes."""
-    names, process = execution.trace.processes, execution.trace.process
+    names = execution.trace.processes
+    process = execution.trace.process
     edges = execution.happens_before.edges()
     n = len(names)
     if not len(edges.sources):
@@ -155,7 +159,9 @@ def messages(execution: Execution) -> Figure | None:
 
 def progress(execution: Execution) -> Figure | None:
     """The progress of each process over time (`Vocabulary.progress`), such as Raft's commit index."""
-    trace, times, program = execution.trace, execution.derive(Times), execution.program_order
+    trace = execution.trace
+    times = execution.derive(Times)
+    program = execution.program_order
     fields = [v.progress for v in vocabularies().values() if v.progress]
     name = next((field for field in fields if field in trace), "")
     column = trace.get(name) if name else None

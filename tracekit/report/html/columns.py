@@ -52,8 +52,11 @@ class Columns:
 
     def __init__(self, execution: Execution, part: Part | None = None, checked: int | None = None) -> None:
         self.checked = len(execution.trace) if checked is None else checked
-        self.execution, self.trace, self.part = execution, execution.trace, part
-        self.times, self.whole = execution.derive(Times), execution.derive(Numbering)
+        self.execution = execution
+        self.trace = execution.trace
+        self.part = part
+        self.times = execution.derive(Times)
+        self.whole = execution.derive(Numbering)
         self.rows = self.whole.rows if part is None else part.rows
         self.number = np.full(len(self.trace), -1)
         self.number[self.rows] = np.arange(len(self.rows))
@@ -74,7 +77,9 @@ class Columns:
         room: the approximate size limit in characters. Fields that do not fit are omitted, least useful first, and
             listed.
         """
-        trace, rows, program = self.trace, self.rows, self.execution.program_order
+        trace = self.trace
+        rows = self.rows
+        program = self.execution.program_order
         packed: dict[str, Any] = {
             "count": len(rows),
             "process": numbers(trace.process[rows]),
@@ -99,7 +104,8 @@ class Columns:
         """The messages in order of arrival: the number of each receive, and its distance from the send."""
         edges = self.execution.happens_before.edges()
         messages = self.execution.messages
-        sent, received = self.number[edges.sources], self.number[edges.targets]
+        sent = self.number[edges.sources]
+        received = self.number[edges.targets]
         forward = np.flatnonzero((sent >= 0) & (sent < received))  # A cycle of messages also has backward edges.
         forward = forward[order_by(received[forward])]
         marks = {"lost": messages.undelivered, "unsent": messages.orphans, "ambiguous": messages.ambiguous}
@@ -122,7 +128,8 @@ class Columns:
         operations = self.execution.operations
         begun = (operations.invoke >= 0) & (self.number[operations.invoke] >= 0)
         begun &= (operations.completion < 0) | (self.number[operations.completion] >= 0)
-        invoke, completion = operations.invoke[begun], operations.completion[begun]
+        invoke = operations.invoke[begun]
+        completion = operations.completion[begun]
         lasts = np.where(completion >= 0, self.number[completion] - self.number[invoke], 0)
         order = order_by(self.number[invoke])
         return {"invoked": numbers(self.number[invoke][order]), "lasts": numbers(np.maximum(lasts, 0)[order])}

@@ -50,8 +50,9 @@ from tracekit.trace.schema import Kind
 
 SIZE = 12_000_000
 """The approximate maximum size of a page, in characters."""
-MIN_EVENT_SIZE, AMPLE_EVENT_SIZE = 8, 24
-"""Characters per event: enough for its main fields, and ample for all of them."""
+# Characters per event: enough for its main fields, and ample for all of them.
+MIN_EVENT_SIZE = 8
+AMPLE_EVENT_SIZE = 24
 MIN_EVENTS = 2_000
 """A page holds at least this many events, whatever its size limit."""
 MAX_PROCESSES = 40
@@ -77,7 +78,10 @@ class Report:
     def __init__(
         self, result: RunResult, execution: Execution, prefix: str = "", compared: tuple[Divergence, int] | None = None
     ) -> None:
-        self.result, self.execution, self.prefix, self.compared = result, execution, prefix, compared
+        self.result = result
+        self.execution = execution
+        self.prefix = prefix
+        self.compared = compared
         path = result.trace.path or "TRACE"
         is_joined = ", " in path and not os.path.lexists(path)  # Then it only lists the names of the logs.
         self.arguments: Sequence[str] = shell.inputs(["TRACE" if is_joined else path])
@@ -335,12 +339,15 @@ def _quoted_events(processes: Sequence[str]) -> list[list[int | str]]:
 
 def _finding(article: Article, columns: Columns) -> dict[str, Any]:
     """What the diagram shows of an article: its story, or the events between which a search gave up."""
-    check, story, steps = article.check, article.story, article.steps
+    check = article.check
+    story = article.story
+    steps = article.steps
     if story is None and check.verdict is Verdict.UNKNOWN:
         steps = [(Step(event, text), "") for event, text in _undecided_range(check.facts)]
     finding = _drawn(str(check.verdict), check.required, steps, story.moment if story else None, columns)
     add_story_arrows(finding["steps"], article, columns)
-    cause, names = story.cause if story else None, columns.trace.processes
+    cause = story.cause if story else None
+    names = columns.trace.processes
     if cause and cause.server in names:
         finding["server"] = names.index(cause.server)
     return finding
@@ -350,7 +357,8 @@ def _drawn(
     verdict: str, required: bool, steps: Sequence[tuple[Step, str]], moment: Mapping[str, Any] | None, columns: Columns
 ) -> dict[str, Any]:
     """A finding with its steps as event numbers. Steps that are not on the page are left out."""
-    shown, culprit = list[dict[str, Any]](), -1
+    shown: list[dict[str, Any]] = []
+    culprit = -1
     for number, (step, role) in enumerate(steps, 1):
         if (event := columns.of(step.event)) is None:
             continue

@@ -23,17 +23,20 @@ def holdings(columns: Columns) -> list[dict[str, Any]]:
     execution = columns.execution
     if not any(checks()[name].applies(execution) for name in ("lock.mutual-exclusion", "lock.lease")):
         return []
-    own, granted = execution.derive(held), execution.derive(decided)
+    own = execution.derive(held)
+    granted = execution.derive(decided)
     sources = (own, own.all.sure), (granted, granted.all.sure & ~isin(granted.all.holder, own.all.holder))
     return [_pack(columns, source, wanted) for source, wanted in sources if wanted.any()]
 
 
 def _pack(columns: Columns, source: Holdings, wanted: NDArray[np.bool_]) -> dict[str, Any]:
-    position, last = columns.whole.position, _ends(columns, source)
+    position = columns.whole.position
+    last = _ends(columns, source)
     on_page = np.append(position[columns.rows], len(position))
     first = position[source.locks.rows[source.all.at]]
     start, end = np.interp([first, last], on_page, np.arange(len(on_page)))
-    has_lane, has_event = source.all.holder < len(columns.trace.processes), np.ceil(start) <= end
+    has_lane = source.all.holder < len(columns.trace.processes)
+    has_event = np.ceil(start) <= end
     shown = np.flatnonzero(wanted & has_lane & has_event)
     _, example, lock = np.unique(source.all.lock[shown], return_index=True, return_inverse=True)
     return {
@@ -48,8 +51,10 @@ def _pack(columns: Columns, source: Holdings, wanted: NDArray[np.bool_]) -> dict
 
 def _ends(columns: Columns, source: Holdings) -> NDArray[np.float64]:
     """Shape (holdings,): the earliest `Numbering` position at which each holding ends; infinite if unknown."""
-    position, times = columns.whole.position[source.locks.rows], columns.times
-    ends, n = source.ends[source.ends.renewed < 0], len(position)
+    position = columns.whole.position[source.locks.rows]
+    times = columns.times
+    ends = source.ends[source.ends.renewed < 0]
+    n = len(position)
     at = np.where(ends.recorded, position[ends.at], np.inf)
     if source.time.clock == times.name:
         clock = np.maximum.accumulate(times.since(columns.whole.rows))

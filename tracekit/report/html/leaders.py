@@ -17,7 +17,8 @@ LISTS = {"leaders": "leaders", "without leader": "gaps", "failed elections": "el
 
 def leaders_picture(facts: Mapping[str, Any], execution: Execution) -> dict[str, Any]:
     """Gives every period a ``start`` and an ``end``: times since the first event, or else positions in causal order."""
-    times, numbering = execution.derive(Times), execution.derive(Numbering)
+    times = execution.derive(Times)
+    numbering = execution.derive(Numbering)
     periods = [period for name in LISTS for period in facts[name]]
     timed = facts["clock"] == times.name and all(None not in (p["from, ns"], p["to, ns"]) for p in periods)
     last = times.end - times.origin if timed else len(execution.trace) - 1

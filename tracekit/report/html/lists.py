@@ -21,8 +21,10 @@ def lists_as_json(column: ListColumn, rows: Rows) -> list[str]:
     begins = column.offsets[rows]
     lengths = column.offsets[rows + 1] - begins
     shown = np.minimum(lengths, MAX_LIST_LENGTH)
-    members, widest = int(shown.sum()), len(str(items.values.max(initial=0)))
-    buffer, ends = np.empty(members * (widest + 1), np.uint8), np.zeros(len(rows) + 1, np.int64)
+    members = int(shown.sum())
+    widest = len(str(items.values.max(initial=0)))
+    buffer = np.empty(members * (widest + 1), np.uint8)
+    ends = np.zeros(len(rows) + 1, np.int64)
     kernels("number_lists", members).write_lists(items.values, begins, shown, buffer, ends[1:])
     text = str(buffer[: ends[-1]].data, "ascii")
     return [

@@ -23,15 +23,17 @@ SAMPLE = 1 << 16
 SAFE_INTEGER = 2**53 - 1
 MAX_STRING_LENGTH = 2_000
 MAX_LIST_LENGTH = 200
-LEVEL, LEVEL_FOR_LISTS = 6, 4
-"""How hard gzip tries. On vector clocks, the usual level takes three times as long and saves a tenth."""
+# How hard gzip tries. On vector clocks, the usual level takes three times as long and saves a tenth.
+LEVEL = 6
+LEVEL_FOR_LISTS = 4
 
 
 def numbers(values: NDArray[Any]) -> dict[str, Any]:
     """Packs integers losslessly. ``top`` is the largest offset, from which the reader chooses an array type."""
     if not len(values):
         return {"count": 0, "origin": 0, "top": 0, "width": 1, "steps": False, "data": ""}
-    low, high = int(values.min()), int(values.max())
+    low = int(values.min())
+    high = int(values.max())
     if high - low > SAFE_INTEGER:  # Too large for a JavaScript number.
         return {**texts([str(v) for v in np.unique(values)], factorize(values)[1]), "number": True}
     offsets = values.astype(np.int64) - low

@@ -105,7 +105,8 @@ def page(reports: Sequence[Report], size: int = SIZE, assets: str | None = None,
     assets: the folder of the style sheet and the scripts, or None to inline them.
     window: how many consecutive events the page may request, if a server provides those that it lacks.
     """
-    script, plotly = page_script(), static(f"vendor/{PLOTLY}")
+    script = page_script()
+    plotly = static(f"vendor/{PLOTLY}")
     packed = _compress_script(plotly) if assets is None else ""
     allowed = (
         f"script-src {_hash(script)} {_hash(plotly)}; style-src 'unsafe-inline'"

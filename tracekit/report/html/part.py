@@ -49,8 +49,10 @@ def part_of(
     asked: the events that the user is viewing. They replace the stretches around elections and faults.
     kept: the rows of further landmarks.
     """
-    numbering, n = execution.derive(Numbering), len(execution.trace)
-    findings, wanted = numbering.positions(named), numbering.positions(asked)
+    numbering = execution.derive(Numbering)
+    n = len(execution.trace)
+    findings = numbering.positions(named)
+    wanted = numbering.positions(asked)
     included = np.zeros(n, np.bool_)
     room = most * 3 // 5
     for centres, share in (
@@ -72,7 +74,8 @@ def part_of(
 
 def _notable_positions(execution: Execution, room: int) -> Rows:
     """The positions of the start, the end, faults and elections, thinned out to fit the room."""
-    position, changes = execution.derive(Numbering).position, execution.derive(phase_changes)
+    position = execution.derive(Numbering).position
+    changes = execution.derive(phase_changes)
     rows = [execution.derive(fault_rows), *([changes.rows[changes.leads]] if changes else [])]
     centres: Rows = np.unique(np.concatenate([[0, len(position) - 1], position[np.concatenate(rows)]]))
     cost = max(MIN_STRETCH, 4 * len(execution.trace.processes))  # A stretch also needs an event of each process.
@@ -89,7 +92,8 @@ def _last_events_before(execution: Execution, starts: Rows) -> Rows:
 
 def _other_ends(execution: Execution, included: NDArray[np.bool_]) -> list[Rows]:
     """The rows at both ends of the messages and operations that cross the boundary of a stretch."""
-    edges, operations = execution.happens_before.edges(), execution.operations
+    edges = execution.happens_before.edges()
+    operations = execution.operations
     ends = []
     for first, last in ((edges.sources, edges.targets), (operations.invoke, operations.completion)):
         crosses = (first >= 0) & (last >= 0) & (included[first] != included[last])
@@ -98,7 +102,9 @@ def _other_ends(execution: Execution, included: NDArray[np.bool_]) -> list[Rows]
 
 
 def _landmarks(execution: Execution, samples: int) -> list[Rows]:
-    program, times, changes = execution.program_order, execution.derive(Times), execution.derive(phase_changes)
+    program = execution.program_order
+    times = execution.derive(Times)
+    changes = execution.derive(phase_changes)
     ends = np.clip(np.concatenate([program.starts, program.starts - 1]), 0, len(program.rows) - 1)
     return [
         program.rows[:: 1 + len(program.rows) // samples],

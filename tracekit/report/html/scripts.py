@@ -54,7 +54,8 @@ def bundle(*names: str) -> str:
     def add(name: str) -> None:
         if name in wrapped:
             return
-        source, variable = static(f"{name}.js"), f'modules["{name}"]'
+        source = static(f"{name}.js")
+        variable = f'modules["{name}"]'
         needed = {path: normpath(join(dirname(name), path)) for _, path in IMPORT.findall(source)}
         for path in needed.values():
             add(path)

@@ -34,7 +34,9 @@ class ReportServer(ThreadingHTTPServer):
     """
 
     def __init__(self, report: Report, size: int = SIZE) -> None:
-        self.report, self.size, self.lock = report, size, Lock()
+        self.report = report
+        self.size = size
+        self.lock = Lock()
         report.which_lines = "all"  # Only the user who can read the logs sees this page.
         # A view this short is covered by the stretches around its two ends.
         self.page = page([report], size, window=size // AMPLE_EVENT_SIZE // (2 * MAX_ASKED))

@@ -10,8 +10,9 @@ from tracekit.execution import Execution
 from tracekit.registry import checks
 from tracekit.results import CheckResult, Violation
 
-LISTED, MAX_ADDED = 100, 200
-"""How many violations of a check are listed, and how many are added for all checks of a run together."""
+# How many violations of a check are listed, and how many are added for all checks of a run together.
+LISTED = 100
+MAX_ADDED = 200
 MAX_EVENTS = 300_000
 """How many events are checked again, summed over the checks."""
 BUDGET_S = 2.0

@@ -19,7 +19,9 @@ from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
-CC, CCV, CM = "consistency.causal", "consistency.causal-convergence", "consistency.causal-memory"
+CC = "consistency.causal"
+CCV = "consistency.causal-convergence"
+CM = "consistency.causal-memory"
 ORACLES = {CC: is_cc, CCV: is_ccv, CM: is_cm}
 
 
@@ -143,7 +145,9 @@ def test_the_compiled_kernels_say_the_same(sessions: list[list[Op]]) -> None:
         chains.__dict__["kernels"] = module
         k = chains.count
         heads, linked = lists(chains.branches, len(chains.nodes))
-        clocks, cursor, waits = np.zeros((chains.slots, k), np.int32), np.zeros(k, np.int32), np.zeros(k, np.int32)
+        clocks = np.zeros((chains.slots, k), np.int32)
+        cursor = np.zeros(k, np.int32)
+        waits = np.zeros(k, np.int32)
         module.clocks(chains.starts[:-1], chains.starts[1:], chains.nodes, heads, linked, clocks, cursor, waits, ALL)
         views = [saturate(chains, [c], c, chains.branches, Budget(60)) for c in chains.readers]
         everything = chains_with_clocks(chains.history, np.ones(len(chains.entry), np.bool_))

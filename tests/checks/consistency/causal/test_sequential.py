@@ -134,7 +134,8 @@ def test_the_compiled_search_takes_the_same_steps(seed: int, unique: bool) -> No
     found = []
     for work, at_once in ((0, 1), (0, 300), (10**9, 7), (10**9, 300)):
         searched = Search(chains, saturated)
-        searched.kernels, searched.at_once = kernels("interleaving", work=work), at_once
+        searched.kernels = kernels("interleaving", work=work)
+        searched.at_once = at_once
         ended = [searched.run(turn, 60, Budget(60)) for turn in range(4)]
         outcome = searched.outcome(found=ended[-1] == interleaving.FOUND)
         found.append((ended, outcome, searched.states[: outcome.states].tolist()))

@@ -32,9 +32,14 @@ PRAM = "consistency.pram"
 
 def random_past(seed: int) -> tuple[CausalPast, nx.DiGraph, list[tuple[int, int]], list[tuple[int, int, int]]]:
     """Transactions of six chains on two keys: their past, its closure, the writes and the reads."""
-    random, n = Random(seed), 40
-    name, chain = random.sample(range(n), n), [random.randrange(6) for _ in range(n)]
-    graph, last, writes, reads = nx.DiGraph(), dict[int, int](), list[tuple[int, int]](), []
+    random = Random(seed)
+    n = 40
+    name = random.sample(range(n), n)
+    chain = [random.randrange(6) for _ in range(n)]
+    graph = nx.DiGraph()
+    last: dict[int, int] = {}
+    writes: list[tuple[int, int]] = []
+    reads = []
     graph.add_nodes_from(name)
     for node in name:
         if chain[node] in last:
@@ -45,7 +50,8 @@ def random_past(seed: int) -> tuple[CausalPast, nx.DiGraph, list[tuple[int, int]
             reads.append((node, key, source))
             graph.add_edges_from([(source, node)] if source >= 0 else [])
         writes += [(node, key) for key in (0, 1) if random.random() < 0.4]
-    edges, columns = tuple(np.array(graph.edges).T), tuple(np.array(reads).T)
+    edges = tuple(np.array(graph.edges).T)
+    columns = tuple(np.array(reads).T)
     return CausalPast(np.array(name), edges, np.array(chain), columns), nx.transitive_closure(graph), writes, reads  # type: ignore[arg-type]
 
 
@@ -92,16 +98,19 @@ def test_short_histories_get_the_verdicts_of_the_definitions(shortcut: str, monk
         monkeypatch.setattr(checks if shortcut == "views" else linearization, "MAX_CERTIFIED", 0)
         monkeypatch.setattr(checks, "MAX_SATURATED", 0)
         monkeypatch.setattr(checks, "views", lambda *_, **__: None)
-    random, tally = Random(1), Counter[tuple[str, str]]()
+    random = Random(1)
+    tally = Counter[tuple[str, str]]()
     for _ in range(60):
         assert sessions_problem((CC, CCV, CM, PRAM), random, tally) == ""
 
 
 def replicated(random: Random, operations: int) -> list[list[Op]]:
     """Four replicas that now and then take over all newer writes of another. The last writer wins."""
-    stores, sessions = [dict[str, int]() for _ in range(4)], [list[Op]() for _ in range(4)]
+    stores = [dict[str, int]() for _ in range(4)]
+    sessions = [list[Op]() for _ in range(4)]
     for value in range(1, operations):
-        at, key = random.randrange(4), random.choice("xyz")
+        at = random.randrange(4)
+        key = random.choice("xyz")
         if random.random() < 0.3:
             stores[at] |= {k: v for k, v in random.choice(stores).items() if v > stores[at].get(k, 0)}
         if random.random() < 0.5:
@@ -116,7 +125,8 @@ def replicated(random: Random, operations: int) -> list[list[Op]]:
 @pytest.mark.parametrize("work", [0, 10**9])
 def test_views_agree_with_saturation(work: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(views, "kernels", lambda name, **_: kernels(name, work))
-    random, outcomes = Random(work), set()
+    random = Random(work)
+    outcomes = set()
     for _ in range(25):
         chains = chains_of(Execution(trace_of(replicated(random, 60))))
         for shared in (False, True):
@@ -139,7 +149,8 @@ def test_the_proofs_of_views_hold_together(monkeypatch: pytest.MonkeyPatch) -> N
 
 def linearizable(random: Random, swapped: bool) -> Trace:
     """Overlapping calls to a register. swapped: the last client reads two writes in the wrong order, by its numbers."""
-    events, value = list[tuple[float, dict[str, object]]](), None
+    events: list[tuple[float, dict[str, object]]] = []
+    value = None
     for call in range(1200):
         writes = random.random() < 0.5
         value = call + 1 if writes else value
@@ -152,7 +163,8 @@ def linearizable(random: Random, swapped: bool) -> Trace:
         for step, kind in enumerate(("invoke", "ok")):
             row = {"process": client, "kind": kind, "f": f, "key": "x", "value": seen if step or f == "write" else None}
             events.append((2000 + 2 * call + step, row | {"seq": (call // 2 ^ (swapped and client == "r")) * 2 + step}))
-    builder, numbers = TraceBuilder(), Counter[object]()
+    builder = TraceBuilder()
+    numbers = Counter[object]()
     for time, row in sorted(events, key=lambda event: event[0]):
         builder.add({"seq": numbers[row["process"]], "time_ns": int(1e6 * (time + 3))} | row)
         numbers[row["process"]] += 1
@@ -168,14 +180,17 @@ def test_times_suggest_the_order_but_sessions_decide() -> None:
 
 
 def test_an_order_explains_exactly_if_its_replay_does() -> None:
-    random, outcomes = Random(4), set()
+    random = Random(4)
+    outcomes = set()
     for _ in range(40):
         program = replicated(random, 6)
         if {op.f for ops in program for op in ops} != {"r", "w"}:
             continue
         sessions = session_history(Execution(trace_of(program))).sessions
         for _ in range(20):
-            order, latest, right = random.sample(range(len(sessions)), len(sessions)), dict[int, int](), True
+            order = random.sample(range(len(sessions)), len(sessions))
+            latest: dict[int, int] = {}
+            right = True
             for turn, entry in enumerate(order):
                 right &= all(
                     other > entry for other in order[turn + 1 :] if sessions.session[other] == sessions.session[entry]

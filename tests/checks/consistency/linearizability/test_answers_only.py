@@ -48,7 +48,8 @@ def by_definition(rows: list[Row]) -> str:
 
 
 def test_a_verdict_is_that_of_all_possible_starts(tmp_path: Path, search: Search) -> None:
-    rng, seen = random.Random(1), set()
+    rng = random.Random(1)
+    seen = set()
     for _ in search.trials(60):
         writes = rng.sample(range(1, 6), 2)
         calls = [

@@ -61,8 +61,10 @@ def store(rng: random.Random, size: int, pieces: str, spread: int) -> list[Op]:
     ops: list[Op] = []
     state = None
     for number in range(size):
-        f, piece = rng.choices(("read", "write", "append"), (4, 1, 5))[0], PIECES[pieces](rng, number)
-        start, end = number - rng.randint(0, spread), number + rng.randint(0, spread)
+        f = rng.choices(("read", "write", "append"), (4, 1, 5))[0]
+        piece = PIECES[pieces](rng, number)
+        start = number - rng.randint(0, spread)
+        end = number + rng.randint(0, spread)
         if f == "read":
             ops.append(Op(f, None, state or rng.choice((state, "")), "ok", start, end))
             continue
@@ -78,7 +80,8 @@ def damage(rng: random.Random, ops: list[Op], since: int = 0) -> list[Op]:
     reads = [at for at, op in enumerate(ops) if op.f == "read" and at >= since]
     if not reads:
         return ops
-    at, piece = rng.choice(reads), rng.choice(ops).argument or ""
+    at = rng.choice(reads)
+    piece = rng.choice(ops).argument or ""
     old = ops[at].answer or ""
     other = ops[rng.choice([read for read in reads if abs(read - at) < 12])].answer
     answer = rng.choice((other, other, old + piece, old.replace(piece, "", 1), old[:-1], None))
@@ -87,7 +90,8 @@ def damage(rng: random.Random, ops: list[Op], since: int = 0) -> list[Op]:
 
 @pytest.mark.parametrize("pieces", PIECES)
 def test_chains_agree_with_the_definition(pieces: str, search: Search) -> None:
-    rng, decided = random.Random(pieces), 0
+    rng = random.Random(pieces)
+    decided = 0
     for _ in search.trials(150):
         ops = store(rng, rng.randint(3, 8), pieces, rng.choice((0, 1, 3)))
         ops = damage(rng, ops) if rng.random() < 0.6 else ops
@@ -108,14 +112,17 @@ def test_chains_agree_with_the_definition(pieces: str, search: Search) -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("pieces", PIECES)
 def test_a_late_violation_is_explained_as_by_a_search_of_the_whole_key(pieces: str) -> None:
-    rng, broken = random.Random(pieces), 0
+    rng = random.Random(pieces)
+    broken = 0
     for _ in range(5):
         subhistories = cells_of_ops(damage(rng, store(rng, 400, pieces, 1), since=350), "kv")
-        near, whole = chains.decide(subhistories, Budget(20)), exhaustive.decide(subhistories, Budget(20))
+        near = chains.decide(subhistories, Budget(20))
+        whole = exhaustive.decide(subhistories, Budget(20))
         if not near.declined:
             assert near.broken.keys() == whole.broken.keys()
         for key, one in near.broken.items():
-            ours, theirs = one.describe(Budget(3)), whole.broken[key].describe(Budget(3))
+            ours = one.describe(Budget(3))
+            theirs = whole.broken[key].describe(Budget(3))
             assert (one.breaks, ours.anomaly) == (whole.broken[key].breaks, theirs.anomaly)
             assert ours.facts["operations_before"] == theirs.facts["operations_before"]
             broken += 1
@@ -146,7 +153,8 @@ def test_many_keys_and_clients_need_no_search(compiled: bool, monkeypatch: pytes
     monkeypatch.setattr(engine, "COMPILE_FROM", 0 if compiled else 10**9)
     rng = random.Random(1)
     ops = [op for _ in range(3) for op in store(rng, 500, "distinct", 30)]
-    subhistories, budget = cells_of_ops(ops, "kv", [at // 500 for at in range(len(ops))]), Budget(20)
+    subhistories = cells_of_ops(ops, "kv", [at // 500 for at in range(len(ops))])
+    budget = Budget(20)
     findings = chains.decide(subhistories, budget)
     assert not (findings.broken or findings.undecided or findings.declined or budget.steps)
 

@@ -43,7 +43,8 @@ def unique_history(model: str, rng: random.Random, most: int = 8, crashes: bool 
     """
     like = model if model == "set" else rng.choice((model, model, *CALLS))
     state, after = OBJECTS[like]
-    count, span = rng.randint(2, most), rng.choice((5, 10, 20))
+    count = rng.randint(2, most)
+    span = rng.choice((5, 10, 20))
     moments = sorted(rng.randint(0, span) for _ in range(count))
     fresh = rng.sample(range(1, count + 1), count)
     added: set[int] = set()
@@ -81,8 +82,10 @@ def _changed(ops: list[Op], rng: random.Random) -> list[Op]:
     """None, one or two answers swapped or intervals cut, moved."""
     ops = list(ops)
     for _ in range(rng.choice((0, 0, 1, 1, 2))):
-        i, j = rng.randrange(len(ops)), rng.randrange(len(ops))
-        a, b = ops[i], ops[j]
+        i = rng.randrange(len(ops))
+        j = rng.randrange(len(ops))
+        a = ops[i]
+        b = ops[j]
         assert a.start is not None and a.end is not None
         if (
             rng.random() < 0.5
@@ -221,10 +224,13 @@ def test_a_removal_without_answer_may_have_taken_what_is_missing() -> None:
 
 def growing(rng: random.Random) -> list[Op]:
     """Members added once each, and reads of the whole set, which are mostly right."""
-    ops, there, moment = list[Op](), list[int](), 0
+    ops: list[Op] = []
+    there: list[int] = []
+    moment = 0
     for number in range(rng.randint(2, 7)):
         moment += rng.randint(0, 3)
-        early, late = moment - rng.randint(0, 4), moment + rng.randint(0, 4)
+        early = moment - rng.randint(0, 4)
+        late = moment + rng.randint(0, 4)
         if rng.random() < 0.5:
             there.append(number)
             ops.append(Op("add", number, None, rng.choice(("ok", "ok", "info")), early, late))
@@ -239,7 +245,9 @@ def powers(members: list[int]) -> list[tuple[int, ...]]:
 
 
 def test_sets_that_only_grow(search: Search) -> None:
-    rng, seen, (_, after) = random.Random(15), {True: 0, False: 0}, OBJECTS["set"]
+    rng = random.Random(15)
+    seen = {True: 0, False: 0}
+    _, after = OBJECTS["set"]
     for _ in search.trials(200):
         ops = growing(rng)
         if not any(op.f == "read" for op in ops):

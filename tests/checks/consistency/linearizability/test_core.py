@@ -68,7 +68,8 @@ def judge_core(ops: list[Op], model: str, holds: Any) -> bool:
 
 @pytest.mark.parametrize("model", OBJECT_CALLS)
 def test_cores_of_objects_are_minimal(model: str, search: Search) -> None:
-    rng, seen = random.Random(7), 0
+    rng = random.Random(7)
+    seen = 0
     start, after = OBJECTS[model]
     for _ in search.trials(150):
         ops = object_history(model, rng, most=6)
@@ -79,7 +80,8 @@ def test_cores_of_objects_are_minimal(model: str, search: Search) -> None:
 
 @pytest.mark.parametrize("family", [f for f in FAMILIES if not f.unique and "asserts" not in f.model], ids=str)
 def test_cores_of_cells_are_minimal(family: Any, search: Search) -> None:
-    rng, seen = random.Random(8), 0
+    rng = random.Random(8)
+    seen = 0
     for _ in search.trials(150):
         ops = [op for op in draw(family, rng) if op.start is not None]
         seen += bool(ops) and judge_core(ops, family.model, lambda ops: linearizable(ops, **family.oracle))
@@ -106,7 +108,9 @@ def reachable(states: set[Any], ops: list[Op], certain: set[int]) -> set[Any]:
 
 
 def test_states_before_a_cut_are_all_that_are_possible_and_break(search: Search) -> None:
-    rng, seen, cuts = random.Random(9), 0, 0
+    rng = random.Random(9)
+    seen = 0
+    cuts = 0
     for _ in search.trials(250):
         ops = [op for op in draw(FAMILIES[3], rng) if op.start is not None and op.outcome != "fail"]
         ops = [op for op in ops if op.f != "read" or op.outcome == "ok"]
@@ -128,7 +132,8 @@ def test_states_before_a_cut_are_all_that_are_possible_and_break(search: Search)
             kept = [ops[place[e]] for e in core.entries]
             doomed = kept[-1]
             assert doomed.end is not None and doomed.start is not None
-            moment, began = doomed.end, doomed.start
+            moment = doomed.end
+            began = doomed.start
             loose = [replace(ops[place[e]], outcome="info", start=None, end=None) for e in core.relaxed]
             loose = [op for op in loose if op.f != "read"]
             kept = [
@@ -148,7 +153,8 @@ def test_states_before_a_cut_are_all_that_are_possible_and_break(search: Search)
 
 
 def test_the_moment_at_which_a_register_broke_is_the_earliest(search: Search) -> None:
-    rng, seen = random.Random(10), 0
+    rng = random.Random(10)
+    seen = 0
     for _ in search.trials(200):
         ops = [op for op in draw(FAMILIES[2], rng) if op.start is not None]
         found = judged(ops, "register") if ops else None

@@ -211,7 +211,8 @@ def test_an_exhausted_budget_is_unknown_and_says_where() -> None:
 
 
 def test_calls_of_no_model_decide_only_where_there_is_nothing_else() -> None:
-    check, builder = checks()["consistency.linearizable"], TraceBuilder()
+    check = checks()["consistency.linearizable"]
+    builder = TraceBuilder()
     builder.add({"process": "a", "kind": "internal"})
     assert not check.applies(_execution(builder.build()))
     builder.add({"process": "a", "kind": "invoke", "f": "scan", "value": 1})
@@ -259,7 +260,8 @@ def test_histories_of_knossos_and_porcupine_get_the_expected_verdict(entry: dict
 def test_an_interrupted_search_shows_what_it_found(monkeypatch: pytest.MonkeyPatch) -> None:
     calls = [("write", 1, 0, 1), ("write", 2, 2, 3), ("write", 1, 4, 5), ("read", 2, 6, 7)]
     ops = [Op(f, v if f == "write" else None, v if f == "read" else None, "ok", s, e) for f, v, s, e in calls]
-    advance, keys = sweep.Sweep._advance, iter(range(2))
+    advance = sweep.Sweep._advance
+    keys = iter(range(2))
 
     def interrupted(sweep: sweep.Sweep, *arguments: Any) -> int:
         if next(keys):

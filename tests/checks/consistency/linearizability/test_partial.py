@@ -65,7 +65,9 @@ def follows(subhistories: Subhistories, state: int, entry: int) -> set[int]:
 def crowded(rng: random.Random) -> list[Op]:
     ops = []
     for _ in range(rng.randint(3, 8)):
-        f, value, start = rng.choice(("read", "write", "cas")), rng.choice((1, 2)), rng.randint(0, 8)
+        f = rng.choice(("read", "write", "cas"))
+        value = rng.choice((1, 2))
+        start = rng.randint(0, 8)
         argument = {"read": None, "write": value, "cas": [rng.choice((1, 2)), value]}[f]
         outcome = rng.choice(("ok", "ok", "ok", "info"))
         ops.append(Op(f, argument, value if f == "read" else None, outcome, start, start + rng.randint(0, 6)))
@@ -75,13 +77,15 @@ def crowded(rng: random.Random) -> list[Op]:
 @pytest.mark.parametrize("model", ["cas-register", "counter", "set", "log", "stack"])
 @pytest.mark.usefixtures("one_step_at_a_time")
 def test_what_was_got_through_has_that_linearization(model: str, search: Search) -> None:
-    rng, seen = random.Random(4), 0
+    rng = random.Random(4)
+    seen = 0
     for _ in search.trials(150):
         ops = crowded(rng) if model == "cas-register" else object_history(model, rng, most=8)
         subhistories = cells_of_ops(ops, model)
         for left in exhaustive.decide(subhistories, Asked(rng.randint(1, 12))).undecided.values():
             seen += 1
-            events, a = timeline(subhistories)[: left.decided].tolist(), subhistories.actions
+            events = timeline(subhistories)[: left.decided].tolist()
+            a = subhistories.actions
             order = [a.operation.tolist().index(operation) for operation in left.order]
             assert {e >> 1 for e in events if e & 1} <= set(order) <= {e >> 1 for e in events}
             assert len(set(order)) == len(order)

@@ -23,7 +23,9 @@ from tracekit.results import Verdict
 def test_they_are_judged_as_they_are_defined(
     model: str, sweep: Any, search: Search, histories: int = 1500, seed: int = 3, most: int = 8
 ) -> None:
-    rng, held, broken = random.Random(seed), 0, 0
+    rng = random.Random(seed)
+    held = 0
+    broken = 0
     start, after = OBJECTS[model]
     for _ in search.trials(histories):
         ops = object_history(model, rng, most=most)
@@ -34,7 +36,8 @@ def test_they_are_judged_as_they_are_defined(
         found = sweep(cells_of_ops(ops, model), 0, Budget(60)).run()
         expected = linearizable_object(ops, start, after)
         assert (found is None) == expected, "\n".join(map(str, ops))
-        held, broken = held + expected, broken + isinstance(found, Broken)
+        held = held + expected
+        broken = broken + isinstance(found, Broken)
     if search.is_full:
         assert min(held, broken) > histories // 20
 
@@ -76,7 +79,9 @@ def test_pushes_without_an_answer_leave_a_stack_decidable() -> None:
 def many_values(model: str, clients: int) -> list[Op]:
     """Calls at once on a container of five values, each taking effect in its middle."""
     draw, put, take = random.Random(1), *{"queue": ("enqueue", "dequeue"), "stack": ("push", "pop")}[model]
-    free, ops, members = [0] * clients, list[Op](), list[int]()
+    free = [0] * clients
+    ops: list[Op] = []
+    members: list[int] = []
     for i in range(500):
         start = free[i % clients] + draw.randint(1, 1000)
         free[i % clients] = end = start + draw.randint(1, 1000)

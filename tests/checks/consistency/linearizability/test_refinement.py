@@ -107,7 +107,8 @@ def test_no_refutation_gets_stuck_before_the_exact_sweep(program_order, search):
         end = sweep_from_start(subhistories, EXACT)[0].event
         assert sweep_from_start(subhistories, MERGED, end)[1] == HOLDS
         sweep, _ = sweep_from_start(subhistories, EXACT, rng.randint(0, end))
-        states, checkpoint = sweep.all_states([0]), sweep.save()
+        states = sweep.all_states([0])
+        checkpoint = sweep.save()
         for precision in (EXACT, MERGED):
             sweep.restore(sweep.loosen(checkpoint, states))
             assert sweep.advance_to(end, precision, Budget(600), COMPILED) == HOLDS
@@ -121,7 +122,8 @@ def test_refinement_agrees_with_the_exact_sweep_however_little_it_starts_with(mo
     for name, value in {"NARROW": SINGLE, "FIRST_STEPS": 150, "NEAREST": 1, "CHECKPOINT_EVERY": 2}.items():
         monkeypatch.setattr(refinement, name, value)
     monkeypatch.setattr(refinement, "MAX_CHECKPOINTS", 8)
-    rng, violated = random.Random(4), 0
+    rng = random.Random(4)
+    violated = 0
     for _ in search.trials(400):
         subhistories = cells_of_ops(ops_of(small_test(rng)), empty("cas-register"))
         exact, status = sweep_from_start(subhistories, EXACT)

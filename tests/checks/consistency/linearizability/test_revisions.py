@@ -29,7 +29,8 @@ def in_order(first: Op, second: Op) -> bool:
     """Real time, and revisions: changes by theirs, everything else behind the last change that it saw."""
     if precedes(first, second):
         return True
-    a, b = getattr(first, "revision", None), getattr(second, "revision", None)
+    a = getattr(first, "revision", None)
+    b = getattr(second, "revision", None)
     if a is None or b is None or first is second:
         return False
     return a < b or (a == b and first.f != "read" and second.f == "read")
@@ -37,10 +38,12 @@ def in_order(first: Op, second: Op) -> bool:
 
 def history(rng: random.Random) -> list[Numbered]:
     """Operations that happened one after the other, stretched; then some answers, moments or revisions are changed."""
-    state, revision = None, 0
+    state = None
+    revision = 0
     ops: list[Numbered] = []
     for moment in sorted(rng.randint(0, 15) for _ in range(rng.randint(2, 6))):
-        f, value = rng.choice(("read", "write", "write", "cas")), rng.choice((1, 2, 3))
+        f = rng.choice(("read", "write", "write", "cas"))
+        value = rng.choice((1, 2, 3))
         argument: Any = None if f == "read" else [state or 1, value] if f == "cas" else value
         happened = f == "write" or (f == "cas" and state == argument[0])
         if f == "cas" and not happened:
@@ -48,7 +51,8 @@ def history(rng: random.Random) -> list[Numbered]:
         revision += happened
         outcome = "ok" if rng.random() < 0.85 else "info"
         known = revision if outcome == "ok" and revision and rng.random() < 0.97 else None
-        start, end = moment - rng.randint(0, 1), moment + rng.randint(0, 2)
+        start = moment - rng.randint(0, 1)
+        end = moment + rng.randint(0, 2)
         state = value if happened else state
         answer = state if f == "read" else None
         ops.append(Numbered(f, argument, answer, outcome, start, end, known))
@@ -92,7 +96,10 @@ def wanted(ops: list[Numbered]) -> bool:
 
 
 def test_a_hint_changes_no_verdict_and_its_certificates_are_orders(search: Search) -> None:
-    rng, seen, used, against = random.Random(3), {Verdict.HOLDS: 0, Verdict.VIOLATED: 0}, 0, 0
+    rng = random.Random(3)
+    seen = {Verdict.HOLDS: 0, Verdict.VIOLATED: 0}
+    used = 0
+    against = 0
     for _ in search.trials(1000):
         ops = history(rng)
         if not wanted(ops):
@@ -112,7 +119,9 @@ def test_a_hint_changes_no_verdict_and_its_certificates_are_orders(search: Searc
 
 
 def test_asserted_it_is_part_of_the_definition(search: Search) -> None:
-    rng, seen, left = random.Random(4), {Verdict.HOLDS: 0, Verdict.VIOLATED: 0, Verdict.UNKNOWN: 0}, 0
+    rng = random.Random(4)
+    seen = {Verdict.HOLDS: 0, Verdict.VIOLATED: 0, Verdict.UNKNOWN: 0}
+    left = 0
     for _ in search.trials(1000):
         ops = history(rng)
         if not wanted(ops):

@@ -17,7 +17,8 @@ from tracekit.execution import Budget
 
 
 def random_op(rng: random.Random) -> Op:
-    f, start = rng.choice(("read", "write", "write", "cas")), rng.randint(0, 12)
+    f = rng.choice(("read", "write", "write", "cas"))
+    start = rng.randint(0, 12)
     argument = [rng.randint(1, 2), rng.randint(1, 2)] if f == "cas" else rng.randint(1, 2) if f == "write" else None
     outcome = "info" if rng.random() < 0.1 else "ok"
     return Op(f, argument, rng.randint(1, 2) if f == "read" else None, outcome, start, start + rng.randint(0, 6))
@@ -35,7 +36,8 @@ def history(monkeypatch: pytest.MonkeyPatch) -> tuple[Subhistories, set[int]]:
 
 
 def test_shards_agree_with_the_definition_on_any_machine(history: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    (subhistories, broken), outcomes = history, []
+    subhistories, broken = history
+    outcomes = []
     for processors in (1, 2, 8):
         monkeypatch.setattr(os, "cpu_count", lambda processors=processors: processors)
         budget = Budget(60)

@@ -20,7 +20,8 @@ def judged(
     calls: list[Call], model: str | None = None, name: str = "consistency.linearizable", **more: Any
 ) -> CheckResult:
     """One call after another; with `together`, all of them at once."""
-    builder, together = TraceBuilder(), more.pop("together", False)
+    builder = TraceBuilder()
+    together = more.pop("together", False)
     rows: tuple[list[dict[str, Any]], list[dict[str, Any]]] = ([], [])
     for number, (client, f, argument, answer, *others) in enumerate(calls):
         common = {"process": client, "f": f, "op": number} | ({"final?": "true"} if others[1:] else {})
@@ -126,9 +127,11 @@ def test_of_reads_that_are_called_final_each_counts() -> None:
 
 def swaps(rng: random.Random) -> list[Call]:
     """One register that answers rightly; then perhaps one read goes back."""
-    calls, value = list[Call](), 0
+    calls: list[Call] = []
+    value = 0
     for number in range(1, 8):
-        client, before = rng.choice("ab"), value
+        client = rng.choice("ab")
+        before = value
         f = rng.choice(("read", "write", "cas"))
         value = value if f == "read" else number
         argument = None if f == "read" else f"[{before},{number}]" if f == "cas" else number

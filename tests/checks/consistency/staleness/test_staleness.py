@@ -220,7 +220,8 @@ def test_the_first_place_after_a_moment_by_looking(
     queries = data.draw(st.lists(st.tuples(st.integers(0, 3), st.integers(-1, 10)), max_size=8))
     begins = np.array([sum(g < group for g, _ in places) for group in range(5)], np.int64)
     moment = np.array([m for _, m in places], np.int64)
-    wanted, when = np.array([g for g, _ in queries], np.int32), np.array([m for _, m in queries], np.int64)
+    wanted = np.array([g for g, _ in queries], np.int32)
+    when = np.array([m for _, m in queries], np.int64)
     for work in (0, 10**9):
         out = np.empty(len(queries), np.int64)
         kernels("staleness", work=work).first_after(begins, moment, wanted, when, strictly, out)

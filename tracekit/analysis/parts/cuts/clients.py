@@ -56,8 +56,10 @@ def _ignores_messages(sample: Execution) -> bool:
 
 def has_separate_objects(sample: Execution) -> bool:
     """Whether each operation is about the one object that its key names, and all are ordered by the same clock."""
-    history, trace = sample.derive(history_of), sample.trace
-    calls, clock = client_rows(trace), trace.get(sample.operations.real_time.column or "")
+    history = sample.derive(history_of)
+    trace = sample.trace
+    calls = client_rows(trace)
+    clock = trace.get(sample.operations.real_time.column or "")
     is_timed = all(
         (column is clock and column.present[calls].all()) or not column.present[calls].any()
         for name in ("index", "true_time_ns")
@@ -76,7 +78,8 @@ def has_separate_objects(sample: Execution) -> bool:
 
 def _keeps_program_order(sample: Execution) -> bool:
     """Whether no client's clock goes back between two calls. That shows only if all its keys are seen together."""
-    outline, real_time = sample.trace.outline, sample.operations.real_time
+    outline = sample.trace.outline
+    real_time = sample.operations.real_time
     return outline is None or outline.overlap.get(real_time.column or "", 0) <= (real_time.skew_ns or 0)
 
 
@@ -95,15 +98,19 @@ def _label_by_key(piece: Trace, final: bool) -> Labels:
 
     Calls that may belong to another piece wait, and with them each client's first one, which shows how they fit.
     """
-    calls, labels = client_rows(piece), labels_of(piece, "key", absent=SHARED)
-    first, last = first_of_each(calls, piece.process), last_of_each(calls, piece.process)
+    calls = client_rows(piece)
+    labels = labels_of(piece, "key", absent=SHARED)
+    first = first_of_each(calls, piece.process)
+    last = last_of_each(calls, piece.process)
     continues = first & (piece.kind != Kind.INVOKE) & (not final)
     paired = replace(piece, kind=np.where(continues, np.int8(Kind.INTERNAL), piece.kind))
     invoke, completion, doubtful, _ = pair_calls(paired, ProgramOrder.of(piece))
-    start, end = np.where(invoke >= 0, invoke, completion), np.where(completion >= 0, completion, invoke)
+    start = np.where(invoke >= 0, invoke, completion)
+    end = np.where(completion >= 0, completion, invoke)
     key = np.where(labels[start] >= 0, labels[start], labels[end])
     numbered = np.zeros(len(start), np.bool_) if (op := piece.get("op")) is None else op.has(start)
-    headless, unanswered = invoke < 0, completion < 0
+    headless = invoke < 0
+    unanswered = completion < 0
     waits = first_of_each(np.ones(len(start), np.bool_), piece.process[start])
     waits = (waits | (headless & numbered) | (unanswered & (numbered | last[start]))) & (not final)
     values = np.where(continues, LATER, SHARED)

@@ -23,7 +23,8 @@ CLOCKS_DIFFER = Statement(Why.ORDER_UNKNOWN, "the clocks differ, and the message
 
 def _is_timed(sample: Execution) -> bool:
     """A clock must order the hosts, because a part lacks most messages."""
-    ring, about = sample.derive(Ring), having(sample.trace, "dht.node", "dht.call", "dht.key")
+    ring = sample.derive(Ring)
+    about = having(sample.trace, "dht.node", "dht.call", "dht.key")
     has_clock = (ring.time.total or ring.time.assumed) and evenly_timed(sample, about)
     return has_clock and keeps_order(sample.trace) and not ring.unreadable()
 

@@ -27,8 +27,10 @@ def _fits(sample: Execution) -> bool:
 
     Holders that repeat their state or fall silent are judged by all their events, whatever lock those are about.
     """
-    trace, locks = sample.trace, sample.derive(Locks)
-    events, grants = trace.named(*EVENTS), trace.named("lock.grant")
+    trace = sample.trace
+    locks = sample.derive(Locks)
+    events = trace.named(*EVENTS)
+    grants = trace.named("lock.grant")
     return (
         bool(grants.any() or "f" not in trace) and bool((locks.lock >= 0).any())
         and keeps_order(trace)

@@ -33,14 +33,16 @@ TIMESTAMPS = {
 
 
 def _carry(window: Window) -> Carry:
-    execution, trace = window.execution, window.execution.trace
+    execution = window.execution
+    trace = window.execution.trace
     touches = {SEND: without_send(window)}
     keep = window.recent | in_flight(window) | last_of_each(stops(trace), trace.process)
     keep |= _last(window, np.ones(len(trace), np.bool_)) | mask(window, execution.messages.sends[-1:])
     for name, view in CHECKS.items():
         if any(map(execution.unusable, FIELDS[view])):
             continue
-        clocks, doubtful = execution.derive(view), np.zeros(len(trace), np.bool_)
+        clocks = execution.derive(view)
+        doubtful = np.zeros(len(trace), np.bool_)
         keep |= _last(window, clocks.timed.present)
         keep |= _last_multicast(window, clocks)
         if isinstance(clocks, CountingClocks):
@@ -92,7 +94,8 @@ def _depend_on_ends(window: Window, clocks: CountingClocks) -> Bool:
 
 def _last(window: Window, chosen: Bool) -> Bool:
     """Each process's last chosen row in program order."""
-    trace, program = window.execution.trace, window.execution.program_order
+    trace = window.execution.trace
+    program = window.execution.program_order
     rows = np.flatnonzero(chosen) if program.in_file_order else program.rows[chosen[program.rows]]
     last = np.full(len(trace.processes), -1)
     last[trace.process[rows]] = rows  # Of several assignments to a cell, the last one stays.
@@ -104,7 +107,9 @@ def _near_unclear_zeros(clocks: LogicalClocks) -> Bool:
 
     A clock may start at zero. One that starts again from zero went back, whatever the zero means.
     """
-    trace, timed, send_of = clocks.trace, clocks.timed, clocks.messages.send_of
+    trace = clocks.trace
+    timed = clocks.timed
+    send_of = clocks.messages.send_of
     starts = timed.present & (timed.before < 0) & (send_of < 0)
     unclear = clocks.zero & ~starts
     if not timed.absent:

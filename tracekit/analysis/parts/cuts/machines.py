@@ -36,7 +36,8 @@ def _without_index(piece: Trace) -> Bool:
 
 def _label_by_request(piece: Trace, final: bool) -> Labels:
     """Every part needs the events that reset a state. The first command after a restart shows where it resumed."""
-    applies, rows = having(piece, "smr.command") & having(piece, "smr.index"), ProgramOrder.of(piece).rows
+    applies = having(piece, "smr.command") & having(piece, "smr.index")
+    rows = ProgramOrder.of(piece).rows
     groups = piece.process[rows], np.cumsum(_stops(piece)[rows]), labels_of(piece, "smr.machine")[rows]
     shared = ~applies | _stops(piece)
     shared[rows[first_of_each(applies[rows], *groups)]] = True
@@ -47,7 +48,8 @@ def _logged(piece: Trace) -> Bool:
     return piece.named("zab.log")
 
 
-SMR, ZAB = columns("smr.*"), columns("zab.*")
+SMR = columns("smr.*")
+ZAB = columns("zab.*")
 _of_machines = partial(ByColumn, rows=_steps, columns=SMR, fits=_fits, needs_all_sends=True)
 _of_logs = partial(ByColumn, rows=_logged, columns=ZAB, needs_all_sends=True)
 

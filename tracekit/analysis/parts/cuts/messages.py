@@ -15,8 +15,9 @@ from tracekit.checks.channel import Channels
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-IN_FLIGHT_PER_HORIZON, MIN_IN_FLIGHT = 2, 1000
-"""How many undelivered messages are kept. Older ones count as lost, so that the kept rows do not grow for ever."""
+# How many undelivered messages are kept. Older ones count as lost, so that the kept rows do not grow for ever.
+IN_FLIGHT_PER_HORIZON = 2
+MIN_IN_FLIGHT = 1000
 SEND = Forgotten("the send of its message")
 
 
@@ -53,8 +54,11 @@ def without_send(window: Window) -> Bool:
 
 
 def _carry(window: Window) -> Carry:
-    execution, messages = window.execution, window.execution.messages
-    declared, keep, unsettled = execution.trace.run.channels, window.recent | in_flight(window), None
+    execution = window.execution
+    messages = window.execution.messages
+    declared = execution.trace.run.channels
+    keep = window.recent | in_flight(window)
+    unsettled = None
     if declared.get("fifo"):
         keep |= _newest_received(window)
     if declared.get("reliable"):  # Each send needs a receive, which may also be listed before it.
@@ -65,7 +69,8 @@ def _carry(window: Window) -> Carry:
 
 def _newest_received(window: Window) -> Bool:
     """On each channel, the receipt of the message that was sent last. Any older one that still arrives is overtaken."""
-    execution, process = window.execution, window.execution.trace.process
+    execution = window.execution
+    process = window.execution.trace.process
     receipts = execution.derive(Channels).first_receipts()
     receipts = receipts[order_by(execution.program_order.index[receipts.send])]
     newest = last_of_each(np.ones(len(receipts), np.bool_), process[receipts.send], process[receipts.at])

@@ -18,8 +18,10 @@ FIELDS = columns("paxos.*")
 
 def _fits(sample: Execution) -> bool:
     """A step that lacks a field, or a promise from an unknown sender, casts doubt on the steps of all instances."""
-    trace, paxos = sample.trace, sample.derive(Paxos)
-    instance, heard = having(trace, "paxos.instance"), trace.named("paxos.promise") & trace.is_kind(Kind.RECEIVE)
+    trace = sample.trace
+    paxos = sample.derive(Paxos)
+    instance = having(trace, "paxos.instance")
+    heard = trace.named("paxos.promise") & trace.is_kind(Kind.RECEIVE)
     unclear = (instance & having(trace, "paxos.acceptors")) | (heard & ~having(trace, "peer"))
     is_incomplete = unclear.any() or paxos.unreadable() or paxos.incomplete(*STEPS, "paxos.submit")
     return bool(instance.any()) and keeps_order(trace) and not is_incomplete

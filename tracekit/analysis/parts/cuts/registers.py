@@ -32,8 +32,10 @@ OPERATIONS = Forgotten("the operations that overlap it")
 
 def carry_registers(window: Window) -> Carry:
     """Keeps the operations that no fence hides. O(m log m)."""
-    history, trace = window.execution.derive(history_of), window.execution.trace
-    operations, calls = history.operations, client_rows(trace)
+    history = window.execution.derive(history_of)
+    trace = window.execution.trace
+    operations = history.operations
+    calls = client_rows(trace)
     if not len(operations) or history.choice is None or history.skew is None or history.actions.calls is not None:
         return Carry(calls)
     clock = trace.get(operations.real_time.column or "")
@@ -45,9 +47,11 @@ def carry_registers(window: Window) -> Carry:
     # A write that is yet to be listed may explain a response, if clocks differ or the rows are only nearly in order.
     is_fresh = (time > time.max() - history.skew) | (recent & (not window.is_live))
     unsettled = (pending & ~abandoned) | (~pending & is_fresh[operations.completion])
-    key, limit = history.keys[0], np.full(len(history.keys[1]), time[recent].min())
+    key = history.keys[0]
+    limit = np.full(len(history.keys[1]), time[recent].min())
     np.minimum.at(limit, key[unsettled], operations.start[unsettled])
-    past, of_action = _past(history, limit), history.actions.operation
+    past = _past(history, limit)
+    of_action = history.actions.operation
     is_old = operations.start < past.fence[key]
     keep = ~is_old
     keep[of_action] = ~past.forgotten
@@ -72,7 +76,8 @@ def carry_registers(window: Window) -> Carry:
 
 def _answers_given_up(window: Window) -> Bool:
     """The new responses to calls that an earlier window has taken for unanswered."""
-    operations, answers = window.execution.operations, np.zeros(len(window.new), np.bool_)
+    operations = window.execution.operations
+    answers = np.zeros(len(window.new), np.bool_)
     late = (operations.invoke >= 0) & window.spare[operations.invoke] & (operations.outcome != Outcome.INFO)
     answers[operations.completion[late]] = True
     return answers & window.new
@@ -95,13 +100,16 @@ class _Past:
 
 def _past(history: History, limit: Int64) -> _Past:
     """limit: shape (keys,): a fence must have ended before this time."""
-    a, skew, keys = history.actions, history.skew or 0, len(limit)
+    a = history.actions
+    skew = history.skew or 0
+    keys = len(limit)
     key = history.keys[0][a.operation]
     known = a.end != NEVER
     end = np.where(known, a.end + skew * known, NEVER)
     values, code = factorize(combine_codes(np.tile(key, 2), np.append(a.effect, a.equals)))
     stored, expected = np.split(code, 2)
-    updates, blind = a.effect != ANY, (a.effect >= 0) & (a.equals == ANY) & (a.differs == ANY)
+    updates = a.effect != ANY
+    blind = (a.effect >= 0) & (a.equals == ANY) & (a.differs == ANY)
     writers = np.bincount(stored[updates], minlength=len(values))
     is_only_writer = (writers[stored] == 1) & (a.effect != a.initial)
     is_plain = np.where(updates, blind & is_only_writer, (a.differs == ANY) & (a.or_equals == ANY))
@@ -111,7 +119,8 @@ def _past(history: History, limit: Int64) -> _Past:
     fence = np.full(keys, NO_FENCE)
     np.maximum.at(fence, key[can_fence], a.start[can_fence])
 
-    value, last_use = np.where(updates, stored, expected), np.full(len(values), NO_FENCE)
+    value = np.where(updates, stored, expected)
+    last_use = np.full(len(values), NO_FENCE)
     np.maximum.at(last_use, value[known], end[known])
     forgotten = known & (np.where(distinct, last_use[value], end) < fence[key])
     unknown = ~known & (a.start < fence[key])
@@ -135,7 +144,9 @@ def _overlaps_nothing(history: History, key: Int64, end: Int64) -> Bool:
     """Which actions are concurrent with no other of their key, apart from unknown updates that began long before."""
     a = history.actions
     order = order_by(key, a.start)
-    key, start, end = key[order], a.start[order], end[order]
+    key = key[order]
+    start = a.start[order]
+    end = end[order]
     position = np.arange(len(order))
     last = np.flatnonzero(last_of_each(np.ones(len(order), np.bool_), key))[factorize(key)[1]]
     end = np.where(end == NEVER, start[np.minimum(position + AFTER_UNKNOWN, last)], end)

@@ -23,7 +23,8 @@ SNAPSHOT = Forgotten("an earlier snapshot")
 
 def _fits(sample: Execution) -> bool:
     """Snapshots must have numbers, and the channels must be declared. A total must not depend on all balances."""
-    trace, ids = sample.trace, sample.trace.get("snapshot.id")
+    trace = sample.trace
+    ids = sample.trace.get("snapshot.id")
     has_total = having(trace, "snapshot.total").any() or "snapshot.balance" not in trace
     s = sample.derive(Snapshots)
     messages = trace.is_kind(Kind.SEND) & ~s.own[s.positions]
@@ -37,7 +38,9 @@ def _fits(sample: Execution) -> bool:
 
 
 def _carry(window: Window) -> Carry:
-    trace, messages, s = window.execution.trace, window.execution.messages, window.execution.derive(Snapshots)
+    trace = window.execution.trace
+    messages = window.execution.messages
+    s = window.execution.derive(Snapshots)
     number = np.where(trace.named(RECORD, MARKER, CHANNEL_STATE), s.numbers("snapshot.id")[s.positions], -1)
     c = s.channels(np.unique(number[number >= 0]))
     unfinished = isin(number, s.unfinished(c))
@@ -61,7 +64,8 @@ def _carry(window: Window) -> Carry:
 
 def _while_taken(window: Window, kept: Bool, unfinished: Bool) -> Bool:
     """The events from the start of the kept snapshots to their end, and the sends of what was in flight then."""
-    rows, send_of = np.flatnonzero(kept), window.execution.messages.send_of
+    rows = np.flatnonzero(kept)
+    send_of = window.execution.messages.send_of
     if not len(rows):
         return kept
     row = np.arange(len(kept))
@@ -72,7 +76,8 @@ def _while_taken(window: Window, kept: Bool, unfinished: Bool) -> Bool:
 
 def _too_late(window: Window, number: Int64, s: Snapshots) -> Bool:
     """The rows that would have changed how earlier snapshots were judged."""
-    trace, sent = window.execution.trace, s.computation
+    trace = window.execution.trace
+    sent = s.computation
     old = number[(number >= 0) & ~window.new]
     reused = (number >= 0) & (number < (old.min() if len(old) else 0)) & window.forgot
     declares = having(trace, "snapshot.outgoing") & bool(len(old))

@@ -57,10 +57,8 @@ def order_of_writes(kind: str, chains: Chains, edges: Callable[[], Edges]) -> di
     if left_out := omission(kind, len(chains.nodes)):
         return left_out
     before = _before(chains, lists(edges(), len(chains.nodes)), NOBODY)
-    write, order = (
-        chains.history.sessions.write[chains.entry],
-        topological_sort(order_by(_rows(chains)).tolist(), before),
-    )
+    write = chains.history.sessions.write[chains.entry]
+    order = topological_sort(order_by(_rows(chains)).tolist(), before)
     return {"kind": kind, "order": _events(chains, [u for u in order if write[u]])}
 
 
@@ -79,7 +77,8 @@ def views(kind: str, chains: Chains, orders: dict[int, Lists], reader: int | Non
     left_out = omission(kind, len(chains.nodes), len(orders))
     if left_out:
         return left_out
-    write, out = chains.history.sessions.write[chains.entry], {}
+    write = chains.history.sessions.write[chains.entry]
+    out = {}
     rest = np.flatnonzero(write)[order_by(_rows(chains)[write])].tolist() if whole else []
     for chain, own in orders.items():
         first, last = chains.span(chain)
@@ -99,8 +98,10 @@ def _rows(chains: Chains) -> NDArray[np.int64]:
 
 
 def _before(chains: Chains, incoming: Lists, reader: int) -> Callable[[int], Iterable[int]]:
-    heads, edges = incoming[0].tolist(), incoming[1].tolist()
-    chain, source = chains.nodes[:, 0].tolist(), chains.nodes[:, 2].tolist()
+    heads = incoming[0].tolist()
+    edges = incoming[1].tolist()
+    chain = chains.nodes[:, 0].tolist()
+    source = chains.nodes[:, 2].tolist()
 
     def before(u: int) -> Iterator[int]:
         if u and chain[u - 1] == chain[u]:

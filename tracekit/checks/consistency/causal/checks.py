@@ -115,7 +115,8 @@ def _try_one_order(history: SessionHistory, kind: str) -> SessionFindings | None
 def _check_causal_order(history: SessionHistory, beyond: Callable[[CausalOrder], SessionFindings]) -> SessionFindings:
     """Reports violations of causal order itself. If there are none, runs the part that is specific to one check."""
     order = history.execution.derive(causal_order_of)
-    chains, doubts = order.chains, (order.doubt,) if order.doubt else ()
+    chains = order.chains
+    doubts = (order.doubt,) if order.doubt else ()
     if order.past is None:
         cycle = partial(_describe_cycle, chains, order.edges, "CyclicCO", "that makes an operation its own cause")
         return SessionFindings((cycle,), 1, doubts, rests_on=(order.words,))
@@ -156,8 +157,12 @@ def overwritten_reads(execution: Execution) -> NDArray[np.int64]:
 
 def _describe_stale_read(order: CausalOrder, read: int, write: int) -> Violation:
     """The violation WriteCORead or WriteCOInitRead, or a read of a value that was written only later."""
-    history, of, source = order.chains.history, order.chains.operation, int(order.chains.nodes[read, 2])
-    builder, saw, who = WitnessBuilder(order.chains, order.edges), history.did(of[read]), history.who(of[write])
+    history = order.chains.history
+    of = order.chains.operation
+    source = int(order.chains.nodes[read, 2])
+    builder = WitnessBuilder(order.chains, order.edges)
+    saw = history.did(of[read])
+    who = history.who(of[write])
     if source == write:
         return builder.pair("CyclicCO", f"{saw}, but {who} did not write it until later.", [(read, write)],
                           [(write, read, READS_FROM)])  # fmt: skip
@@ -195,14 +200,18 @@ def _check_each_view(
     certificate: builds the certificate from the acyclic views.
     anomalies, words: the name and wording for a cycle, and for a read of an initial value that follows a write.
     """
-    budget, rounds, unfinished, lists = Budget(options.budget_s), 0, list[int](), dict[int, Lists]()
+    budget = Budget(options.budget_s)
+    rounds = 0
+    unfinished: list[int] = []
+    lists: dict[int, Lists] = {}
     broken: list[Callable[[], Violation]] = []
 
     def saturated_view(chain: int, budget: Budget) -> Saturated:
         return saturate(chains, [chain], chain if reader is None else reader, extra, budget)
 
     if len(chains.nodes) > MAX_CERTIFIED and reader != NOBODY:
-        each, readers = Views(chains, extra, shared=reader == ALL), chains.readers
+        each = Views(chains, extra, shared=reader == ALL)
+        readers = chains.readers
         steps = SETUP_STEPS + len(chains.nodes) // NODES_PER_STEP
         affordable = int(min(budget.left * STEPS_PER_SECOND / steps, len(readers)))
         # The first call loads the kernel, which the threads then share.

@@ -21,7 +21,8 @@ def has_one_order(execution: Execution) -> bool:
 
     Short histories are not tried, because each check certifies those in its own way.
     """
-    sessions, operations = execution.derive(session_history).sessions, execution.operations
+    sessions = execution.derive(session_history).sessions
+    operations = execution.operations
     if len(sessions) <= MAX_CERTIFIED:
         return False
     order = linearize(sessions, operations.start[sessions.operation], operations.end[sessions.operation])
@@ -34,19 +35,24 @@ def linearize(sessions: Sessions, start: Int64, end: Int64) -> Int64 | None:
     A write and its reads form a cluster. It must be current from the earliest of their ends until the latest of their
     starts. If those come the other way round, any time in between will do at which no other cluster must be current.
     """
-    source, reads = sessions.source, np.flatnonzero(sessions.source >= 0)
+    source = sessions.source
+    reads = np.flatnonzero(sessions.source >= 0)
     end = np.where(sessions.open, NEVER, end)
     if (start == BEGINNING).all() or (end[reads] < start[source[reads]]).any():
         return None
-    first_end, last_start = end.copy(), start.copy()
+    first_end = end.copy()
+    last_start = start.copy()
     np.minimum.at(first_end, source[reads], end[reads])
     np.maximum.at(last_start, source[reads], start[reads])
     writes = np.flatnonzero(sessions.write)
     writes = writes[order_by(sessions.key[writes], np.minimum(first_end, last_start)[writes])]
-    key, low, high = sessions.key[writes], first_end[writes], last_start[writes]
+    key = sessions.key[writes]
+    low = first_end[writes]
+    high = last_start[writes]
     lasting = np.maximum.accumulate(np.where(low < high, np.arange(len(writes)), -1))
     before = np.append(-1, lasting[:-1])[: len(writes)]
-    emptied, initial = np.full(len(sessions.names), BEGINNING), np.flatnonzero(source == INITIAL)
+    emptied = np.full(len(sessions.names), BEGINNING)
+    initial = np.flatnonzero(source == INITIAL)
     np.maximum.at(emptied, sessions.key[initial], start[initial])
     free_from = np.where((before >= 0) & (key[before] == key), high[before], emptied[key])
     if (low < free_from).any():
@@ -66,12 +72,14 @@ def explains(sessions: Sessions, order: Int64) -> bool:
 
     Reads whose source is unknown constrain nothing here, as in the checks themselves.
     """
-    entry, place = np.arange(len(sessions)), inverse_permutation(order)
+    entry = np.arange(len(sessions))
+    place = inverse_permutation(order)
     completed = np.maximum.accumulate(np.where(sessions.open, -1, entry))[:-1]
     if ((completed >= sessions.starts[sessions.session[1:]]) & (place[completed] > place[1:])).any():
         return False
     by_key = order_by(sessions.key, place)
-    key, source = sessions.key[by_key], sessions.source[by_key]
+    key = sessions.key[by_key]
+    source = sessions.source[by_key]
     last = np.maximum.accumulate(np.where(sessions.write[by_key], entry, -1))
     latest = np.where((last >= 0) & (key[last] == key), by_key[last], INITIAL)
     return bool(((source == latest) | (source < INITIAL)).all())

@@ -32,7 +32,8 @@ BLOCK = 1 << 16
 
 SESSIONS = Statement(Assumed.ORDER, "causality: session order and reads-from")
 
-ALL, NOBODY = causal.ALL, causal.NOBODY
+ALL = causal.ALL
+NOBODY = causal.NOBODY
 
 
 class EdgeKind(IntEnum):
@@ -177,7 +178,8 @@ class Chains:
     def find_cycle(self, edges: Edges) -> tuple[Int32, Int32]:
         """Where each chain stops if it follows the edges, and the node that it waits for; -1 if it reaches its end."""
         cursor, waits = np.empty((2, self.count), np.int32)
-        no_clocks, incoming = np.empty((self.slots, 0), np.int32), lists(edges, len(self.nodes))
+        no_clocks = np.empty((self.slots, 0), np.int32)
+        incoming = lists(edges, len(self.nodes))
         self.kernels.clocks(self.starts[:-1], self.starts[1:], self.nodes, *incoming, no_clocks, cursor, waits, NOBODY)
         return cursor, waits
 
@@ -212,7 +214,8 @@ def chains_of(execution: Execution) -> Chains:
 def chains_with_clocks(history: SessionHistory, clocked: NDArray[np.bool_]) -> Chains:
     """Builds the chains. Writes and the `clocked` entries store their clocks, so edges can start at them."""
     sessions = history.sessions
-    n, count = len(sessions), sessions.count
+    n = len(sessions)
+    count = sessions.count
     last = np.zeros(n, np.bool_)
     last[sessions.starts[1:] - 1] = n > 0
     branch = np.flatnonzero(sessions.open & ~last)
@@ -224,7 +227,8 @@ def chains_with_clocks(history: SessionHistory, clocked: NDArray[np.bool_]) -> C
     np.cumsum(np.bincount(chain, minlength=len(starts) - 1), out=starts[1:])
     node = inverse_permutation(entry).astype(np.int32)
     nodes = np.empty((n, 4), np.int32)
-    nodes[:, 0], nodes[:, 1] = chain[entry], sessions.key[entry]
+    nodes[:, 0] = chain[entry]
+    nodes[:, 1] = sessions.key[entry]
     source = sessions.source[entry]
     nodes[:, 2] = np.where(source >= 0, node[np.maximum(source, 0)], source) if n else source
     has_clock = sessions.write[entry] | clocked[entry]
@@ -266,7 +270,8 @@ class CausalOrder:
     @cached_property
     def past(self) -> CausalPast | None:
         """The past of every node; None if some operations precede themselves."""
-        nodes, edges = self.chains.nodes, self.chains.with_chain_edges(self.edges.start, self.edges.end)
+        nodes = self.chains.nodes
+        edges = self.chains.with_chain_edges(self.edges.start, self.edges.end)
         order = topological_order(*edges, self.chains.as_recorded)
         reads = self.chains.reads
         if order is None:
@@ -279,11 +284,13 @@ class CausalOrder:
 
         Each row is a write, the write that a read returned although it knew the first, or -1, and that read.
         """
-        chains, budget = self.chains, Budget(self.chains.history.execution.options.budget_s)
+        chains = self.chains
+        budget = Budget(self.chains.history.execution.options.budget_s)
         assert self.past is not None, "causal order has no cycle"
         keys = len(chains.history.sessions.names)
         conflicts = self.past.conflicts(chains.writes, chains.nodes[chains.writes, 1], keys, budget)
-        write, read = chains.writes[conflicts.write], chains.reads[conflicts.read]
+        write = chains.writes[conflicts.write]
+        read = chains.reads[conflicts.read]
         return np.stack([write, chains.nodes[read, 2], read], axis=1), conflicts.reason
 
     @cached_property
@@ -292,7 +299,8 @@ class CausalOrder:
         write, source, _ = self.conflicts[0].T
         if (source < 0).any():
             return False
-        start, end = np.append(self.edges.start, write), np.append(self.edges.end, source)
+        start = np.append(self.edges.start, write)
+        end = np.append(self.edges.end, source)
         return topological_order(*self.chains.with_chain_edges(start, end), self.chains.as_recorded) is not None
 
     def overwritten(self) -> Int32:
@@ -309,7 +317,8 @@ class CausalOrder:
         wrong = conflicts[(conflicts[:, 1] < 0) | self.past.precedes(conflicts[:, 1], conflicts[:, 0])]
         wrong = wrong[order_by(-wrong[:, 0])]
         # For the initial value, the chain's first write shows most clearly what was missed.
-        missed, writes = wrong[:, 1] < 0, self.chains.writes
+        missed = wrong[:, 1] < 0
+        writes = self.chains.writes
         if missed.any():
             code = combine_codes(nodes[:, 0], nodes[:, 1])
             codes, first = np.unique(code[writes], return_index=True)
@@ -327,7 +336,8 @@ def causal_order_of(execution: Execution) -> CausalOrder:
     """
     causality = execution.options.causality
     chains = execution.derive(chains_of)
-    words, doubt = SESSIONS, None
+    words = SESSIONS
+    doubt = None
     extra = chains.branches
     if causality != "sessions":
         messages, doubt = _message_edges(execution, chains)
@@ -362,7 +372,9 @@ def _message_edges(execution: Execution, chains: Chains) -> tuple[Edges, Stateme
     For each session, the last completed operation is enough, and only if it is newer than the one that the previous
     operation knew. An open write has no completion, so no edge starts there.
     """
-    operations, hb, sessions = execution.operations, execution.happens_before, chains.history.sessions
+    operations = execution.operations
+    hb = execution.happens_before
+    sessions = chains.history.sessions
     operation = chains.operation
     invoke = operations.invoke[operation]
     # Only sessions count, because the chain of an open write has no completion.
@@ -371,7 +383,8 @@ def _message_edges(execution: Execution, chains: Chains) -> tuple[Edges, Stateme
     changed = receive >= 0
     follows = chains.nodes[1:, 0] == chains.nodes[:-1, 0]
     changed[1:] &= ~(follows & (receive[1:] == receive[:-1]))
-    starts, ends = [], []
+    starts = []
+    ends = []
     asking = np.flatnonzero(changed)
     index = hb.program.index
     for low in range(0, len(asking), BLOCK):
@@ -384,7 +397,8 @@ def _message_edges(execution: Execution, chains: Chains) -> tuple[Edges, Stateme
             done = index[operations.completion[operation[completed]]]
             count = np.searchsorted(done, frontier[:, process])
             some = np.flatnonzero((count > 0) & (chains.nodes[nodes, 0] != chain))
-            start, end_node = completed[count[some] - 1], nodes[some]
+            start = completed[count[some] - 1]
+            end_node = nodes[some]
             grown = np.ones(len(some), np.bool_)
             grown[1:] = (start[1:] != start[:-1]) | (chains.nodes[end_node[1:], 0] != chains.nodes[end_node[:-1], 0])
             starts.append(start[grown])

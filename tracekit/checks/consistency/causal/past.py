@@ -71,14 +71,17 @@ class CausalPast:
     def __init__(
         self, order: Int64, edges: tuple[Numbers, Numbers], chain: Numbers, reads: tuple[Numbers, Numbers, Numbers]
     ) -> None:
-        n, (tail, head), (reader, key, source) = len(order), edges, reads
+        n = len(order)
+        tail, head = edges
+        reader, key, source = reads
         self.place = np.full(n + 1, -1, np.int32)  # The last entry maps -1 to itself.
         self.place[order] = np.arange(n, dtype=np.int32)
         self._chain = narrow(chain)[order]
         self._edges = adjacency(n, self.place[head], self.place[tail])
         first_read, self._read = adjacency(n, self.place[reader], np.arange(len(reader), dtype=np.int32))
         self._reads = first_read, np.stack([narrow(key)[self._read], self.place[source[self._read]]], axis=1)
-        self._slot, self._size = np.empty(n, np.int32), n + len(tail) + len(reader)
+        self._slot = np.empty(n, np.int32)
+        self._size = n + len(tail) + len(reader)
         self._slots = int(self._kernels(4).assign_slots(*self._edges, *self._reads, self._slot))
 
     def _kernels(self, passes: int) -> Any:
@@ -105,7 +108,8 @@ class CausalPast:
         asked = np.flatnonzero(earlier < later)
         asked = asked[order_by(later[asked])]
         for covered, _, sweep in self._sweeps(earlier[asked]):
-            some, results = asked[covered], np.empty(len(covered), np.bool_)
+            some = asked[covered]
+            results = np.empty(len(covered), np.bool_)
             pairs = np.stack([earlier[some], later[some]], axis=1)
             self._kernels(sweep[-2].shape[1]).precedes(*sweep, pairs, results)
             precedes[some] = results
@@ -117,7 +121,10 @@ class CausalPast:
         Together with the graph, they imply all other conflicts. Of each chain, they include the last write in a read's
         past if it comes after the read's source in `order`.
         """
-        places, parts, total, reason = self.place[writer], [np.empty((2, 0), np.int32)], 0, None
+        places = self.place[writer]
+        parts = [np.empty((2, 0), np.int32)]
+        total = 0
+        reason = None
         for covered, column, sweep in self._sweeps(places):
             if budget.left < 0:
                 reason = budget.spent
@@ -148,11 +155,13 @@ def index_writes(node: Numbers, key: Numbers, chain: Numbers, keys: int) -> tupl
     """
     chain = chain[node]
     order = order_by(key, chain, node)
-    key, chain = key[order], chain[order]
+    key = key[order]
+    chain = chain[order]
     first = np.ones(len(order), np.bool_)
     first[1:] = (key[1:] != key[:-1]) | (chain[1:] != chain[:-1])
     at = np.flatnonzero(first)
     groups = np.empty((len(at) + 1, 2), np.int32)
-    groups[:-1, 0], groups[:-1, 1] = chain[at], at
+    groups[:-1, 0] = chain[at]
+    groups[:-1, 1] = at
     groups[-1] = -1, len(order)
     return order, narrow(np.searchsorted(key[at], np.arange(keys + 1))), groups

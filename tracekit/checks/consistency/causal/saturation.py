@@ -64,11 +64,15 @@ def saturate(
     extra: the edges other than chain and reads-from edges.
     total: whether all clients must share one order. Then a read also precedes the writes that follow the one it saw.
     """
-    n, k = len(chains.nodes), chains.count
+    n = len(chains.nodes)
+    k = chains.count
     heads, linked = lists(extra, n)
-    used, parts = len(extra), list[Int32]()
-    starts, ends = chains.starts[:-1], chains.starts[1:]
-    cursor, waits = np.empty(k, np.int32), np.full(k, -1, np.int32)
+    used = len(extra)
+    parts: list[Int32] = []
+    starts = chains.starts[:-1]
+    ends = chains.starts[1:]
+    cursor = np.empty(k, np.int32)
+    waits = np.full(k, -1, np.int32)
     own = np.empty((chains.slots, k), np.int32)
     rounds = 0
     while True:
@@ -130,7 +134,8 @@ def _find_forced_edges(
 
     An edge to -1 leads to the initial value. Chains are skipped once the budget is spent.
     """
-    edges, count = np.empty((1024, 3), np.int32), 0
+    edges = np.empty((1024, 3), np.int32)
+    count = 0
     for chain in of_chains:
         first, last = chains.span(chain)
         budget.take(SETUP_STEPS + (last - first) * chains.count)

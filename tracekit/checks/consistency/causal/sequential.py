@@ -56,13 +56,15 @@ def sequential(history: SessionHistory, options: Options) -> SessionFindings:
         "states": outcome.states, "longest": outcome.longest, "rounds": saturated.rounds,
         "stopped_at": _blocked_operations(chains, outcome),
     }  # fmt: skip
-    reasons, tried = (_why_given_up(chains, outcome),), _advice(history, outcome, options)
+    reasons = (_why_given_up(chains, outcome),)
+    tried = _advice(history, outcome, options)
     return SessionFindings(reasons=reasons, tried=tried, method=method, facts=facts)
 
 
 def _splits_a_cas(chains: Chains, outcome: Outcome) -> bool:
     """Whether another write of the key comes between the read and the write of some compare-and-set."""
-    order, sessions = chains.entry[outcome.order], chains.history.sessions
+    order = chains.entry[outcome.order]
+    sessions = chains.history.sessions
     order = order[order_by(sessions.key[order])]
     writes = np.zeros(len(sessions), np.int64)
     writes[order] = np.cumsum(sessions.write[order])
@@ -80,7 +82,8 @@ def _certificate(chains: Chains, outcome: Outcome) -> dict[str, Any]:
 
 def _describe_exhaustion(chains: Chains, outcome: Outcome) -> Violation:
     """The violation when every order was ruled out. It shows where the longest prefix ended."""
-    history, stopped = chains.history, chains.operation[list(outcome.stopped)]
+    history = chains.history
+    stopped = chains.operation[list(outcome.stopped)]
     text = (
         f"No single order of all operations explains the reads. The longest valid order has {outcome.longest} of "
         f"{count(len(chains.entry), 'operation')}, and none of these can come next: "
@@ -93,7 +96,8 @@ def _describe_exhaustion(chains: Chains, outcome: Outcome) -> Violation:
 
 def _why_given_up(chains: Chains, outcome: Outcome) -> Statement:
     """Says why the search gave up and how far it got."""
-    history, sessions = chains.history, chains.history.sessions
+    history = chains.history
+    sessions = chains.history.sessions
     sizes = listed([count(len(sessions), "operation"), count(sessions.count, "client"),
                     count(len(sessions.names), "key")])  # fmt: skip
     waiting = listed([history.name(chains.operation[u]) for u in outcome.stopped[:MAX_SHOWN]])

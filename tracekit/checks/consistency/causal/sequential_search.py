@@ -62,7 +62,8 @@ class Outcome:
 
 def steps_of(chains: Chains) -> Int32:
     """int32, shape (n, 4): the kind, key, value and source of each node, for the kernel."""
-    sessions, entry = chains.history.sessions, chains.entry
+    sessions = chains.history.sessions
+    entry = chains.entry
     source = chains.nodes[:, 2]
     steps = np.empty((len(entry), 4), np.int32)
     may_be_initial = isin(sessions.value[entry], sessions.initial)
@@ -72,7 +73,8 @@ def steps_of(chains: Chains) -> Int32:
     either = read & (source == AMBIGUOUS)
     kind[either] = np.where(may_be_initial[either], interleaving.BLANK, interleaving.EITHER)
     kind[either & sessions.unclear_keys[chains.nodes[:, 1]]] = interleaving.FREE
-    steps[:, interleaving.KIND], steps[:, interleaving.KEY] = kind, chains.nodes[:, 1]
+    steps[:, interleaving.KIND] = kind
+    steps[:, interleaving.KEY] = chains.nodes[:, 1]
     steps[:, interleaving.VALUE] = factorize(sessions.value)[1][entry]
     steps[:, interleaving.SOURCE] = np.maximum(source, INITIAL)  # In `current`, -1 also means the initial value.
     return steps
@@ -110,10 +112,13 @@ class Search:
 
     def __init__(self, chains: Chains, saturated: Saturated) -> None:
         assert saturated.lists is not None and saturated.past is not None
-        self.chains, self.lists = chains, saturated.lists
+        self.chains = chains
+        self.lists = saturated.lists
         self.steps = steps_of(chains)
-        n, keys = len(self.steps), len(chains.history.sessions.names)
-        kind, key = self.steps[:, interleaving.KIND], self.steps[:, interleaving.KEY]
+        n = len(self.steps)
+        keys = len(chains.history.sessions.names)
+        kind = self.steps[:, interleaving.KIND]
+        key = self.steps[:, interleaving.KEY]
         undetermined = isin(kind, (interleaving.EITHER, interleaving.BLANK))
         self.is_open_key = np.zeros(keys, np.bool_)
         self.is_open_key[key[undetermined]] = True
@@ -125,8 +130,10 @@ class Search:
         self.ranks = [_places(row), _places(saturated.past)]
         width = chains.count + len(self.open_keys)
         self.most_states = MAX_BYTES // (4 * (width + 4))
-        self.states, self.table = np.empty((256, width), np.int32), np.full(1024, -1, np.int32)
-        self.hidden, self.branches = np.empty(n, np.int32), np.empty((n + 1, 2), np.int32)
+        self.states = np.empty((256, width), np.int32)
+        self.table = np.full(1024, -1, np.int32)
+        self.hidden = np.empty(n, np.int32)
+        self.branches = np.empty((n + 1, 2), np.int32)
         self.reached = chains.starts[:-1].copy()
         self.progress = np.zeros(interleaving.PROGRESS, np.int64)
         small = chains.work < COMPILE_FROM
@@ -136,8 +143,10 @@ class Search:
 
     def _begin(self) -> None:
         """Restarts the search but keeps the dead-end states."""
-        self.cursor, self.pending = self.chains.starts[:-1].copy(), self.all_pending.copy()
-        self.current, self.order = np.full(len(self.is_open_key), -1, np.int32), np.empty(len(self.steps), np.int32)
+        self.cursor = self.chains.starts[:-1].copy()
+        self.pending = self.all_pending.copy()
+        self.current = np.full(len(self.is_open_key), -1, np.int32)
+        self.order = np.empty(len(self.steps), np.int32)
         self.progress[[interleaving.COUNT, interleaving.DEPTH, interleaving.PHASE]] = 0, 0, interleaving.ADVANCE
 
     def run(self, turn: int, steps: int, budget: Budget) -> int:
@@ -169,7 +178,8 @@ class Search:
         more = np.empty((min(2 * count, self.most_states), width), np.int32)
         more[:count] = self.states
         slots = 1 << int(2 * len(more)).bit_length()
-        self.states, self.table = more, np.full(slots, -1, np.int32)
+        self.states = more
+        self.table = np.full(slots, -1, np.int32)
         self.kernels.enter(self.states, count, self.table)
 
     def outcome(self, found: bool = False, exhausted: bool = False, reason: Statement | None = None) -> Outcome:

@@ -27,7 +27,9 @@ class Views:
     """
 
     def __init__(self, chains: Chains, extra: Edges, shared: bool) -> None:
-        self.chains, self.extra, self.shared = chains, extra, shared
+        self.chains = chains
+        self.extra = extra
+        self.shared = shared
         self._incoming = lists(extra, len(chains.nodes))
         edges = extra + chains.read_from if shared else extra
         tails = chains.with_chain_edges(edges.start, edges.end)[0]
@@ -41,30 +43,37 @@ class Views:
 
     def _forced(self, chain: int) -> Int32 | None:
         """None if the chain's reads fit. Otherwise conflicts that contradict each other; see `peel`."""
-        nodes, successors, (first, last) = self.chains.nodes, self._successors.copy(), self.chains.span(chain)
+        nodes = self.chains.nodes
+        successors = self._successors.copy()
+        first, last = self.chains.span(chain)
         if not self.shared:
             source = nodes[first:last, 2]
             np.add.at(successors, source[source >= 0], 1)
-        forced, keys = np.empty((len(nodes) + 1, 3), np.int32), len(self.chains.history.sessions.names)
+        forced = np.empty((len(nodes) + 1, 3), np.int32)
+        keys = len(self.chains.history.sessions.names)
         reader = ALL if self.shared else chain
         size = self._run.peel(nodes, *self._incoming, self._is_write, successors, keys, first, last, reader, forced)
         return None if size < 0 else forced[:size]
 
     def refute(self, chain: int) -> Saturated:
         """The edges that show why the reads of a chain do not fit. O(n log n)."""
-        chains, forced = self.chains, self._forced(chain)
+        chains = self.chains
+        forced = self._forced(chain)
         assert forced is not None, "the reads do not fit"
         given = all_edges(chains, ALL if self.shared else chain, self.extra, [])
         conflicts = forced[forced[:, 1] >= 0]
 
         def has_cycle(size: int) -> bool:
-            start, end = np.append(given.start, conflicts[:size, 0]), np.append(given.end, conflicts[:size, 1])
+            start = np.append(given.start, conflicts[:size, 0])
+            end = np.append(given.end, conflicts[:size, 1])
             return topological_order(*chains.with_chain_edges(start, end), np.arange(len(chains.nodes))) is None
 
         # Conflicts after the first cycle prove nothing. It is usually closed by one of the last, so start there.
-        size, stride = len(conflicts), 1
+        size = len(conflicts)
+        stride = 1
         while size >= stride and has_cycle(size - stride):
-            size, stride = size - stride, 2 * stride
+            size = size - stride
+            stride = 2 * stride
         size = bisect_left(range(size), True, lo=max(size - stride + 1, 0), key=has_cycle)
         edges = given.with_conflicts(conflicts[:size])
         edges = replace(edges, known=np.arange(len(edges), dtype=np.int32))

@@ -89,7 +89,8 @@ class Paths:
                 new = new[order_by(reached[new])]
                 for i in new[np.flatnonzero(np.diff(chain[reached[new]], prepend=-1))].tolist():
                     to = int(reached[i])
-                    following[int(chain[to])], nearest[chain[to]] = (to, int(order[low + i]), at), to
+                    following[int(chain[to])] = (to, int(order[low + i]), at)
+                    nearest[chain[to]] = to
             level = []
             for step in following.values():
                 level.append(len(steps))
@@ -139,11 +140,15 @@ class WitnessBuilder:
 
     def _describe_hop(self, step: Hop) -> str:
         """One step as a clause, such as ``s1 saw 2 replace 1 in x`` or ``s2 read 2 from x before it wrote 3 to y``."""
-        history, of, (start, end, reason) = self.chains.history, self.chains.operation, step
+        history = self.chains.history
+        of = self.chains.operation
+        start, end, reason = step
         if reason.code is Link.PROGRAM_ORDER:
             return f"{history.did(of[start])} before it {history.does(of[end], past=True)}"
         if reason.code is Link.OVERWRITES:
-            who, first, second = reason.facts["reader"], history.value(of[start]), history.value(of[end])
+            who = reason.facts["reader"]
+            first = history.value(of[start])
+            second = history.value(of[end])
             return f"{who} saw {second} replace {first} in {history.object_name(of[end])}"
         verb = "returned" if reason.code is Link.READS_FROM else "came after"
         return f"{history.name(of[end])} {verb} {history.name(of[start])}"
@@ -166,7 +171,8 @@ class WitnessBuilder:
         if not known:
             return [], []
         edges = Paths(self.chains, self.edges, known).shortest(start, end) or []
-        steps, at = [], start
+        steps = []
+        at = start
         for e in edges:
             if at != self.edges.start[e]:
                 steps.append((at, int(self.edges.start[e]), SAME_PROCESS))
@@ -180,7 +186,8 @@ class WitnessBuilder:
         self, anomaly: str, text: str, steps: Sequence[Hop], more: Sequence[Hop], used: Sequence[int]
     ) -> Violation:
         """Builds the violation from its own steps, followed by those that explain its conflict edges."""
-        history, of = self.chains.history, self.chains.operation
+        history = self.chains.history
+        of = self.chains.operation
         kept: list[Hop] = []
         shown: set[int] = set()
         for step in [*steps, *more]:
@@ -202,13 +209,16 @@ class WitnessBuilder:
         steps = []
         for e, following in zip(cycle, [*cycle[1:], cycle[0]], strict=True):
             steps.append(self._hop_of_edge(e))
-            arrived, leaves = int(self.edges.end[e]), int(self.edges.start[following])
+            arrived = int(self.edges.end[e])
+            leaves = int(self.edges.start[following])
             if arrived != leaves:
                 steps.append((arrived, leaves, SAME_PROCESS))
         return steps
 
     def _hop_of_edge(self, e: int) -> Hop:
-        start, end, kind = int(self.edges.start[e]), int(self.edges.end[e]), EdgeKind(self.edges.kind[e])
+        start = int(self.edges.start[e])
+        end = int(self.edges.end[e])
+        kind = EdgeKind(self.edges.kind[e])
         if kind >= EdgeKind.CONFLICT:
             reader = self.chains.history.who(self.chains.operation[self.edges.read[e]])
             tie = reader.replace("{", "{{").replace("}", "}}") + " saw it overwrite {}"  # A template for the step.
@@ -223,10 +233,12 @@ class WitnessBuilder:
     def _explain_conflicts(self, edges: Sequence[int]) -> list[Hop]:
         """The steps that explain conflict edges: the read that forces each, and how it knew of the earlier write."""
         steps: list[Hop] = []
-        todo, seen = [e for e in edges if self.edges.kind[e] >= EdgeKind.CONFLICT], set(edges)
+        todo = [e for e in edges if self.edges.kind[e] >= EdgeKind.CONFLICT]
+        seen = set(edges)
         while todo:
             e = todo.pop(0)
-            read, source = int(self.edges.read[e]), int(self.chains.nodes[self.edges.read[e], 2])
+            read = int(self.edges.read[e])
+            source = int(self.chains.nodes[self.edges.read[e], 2])
             steps += [(source, read, READS_FROM)] if source >= 0 else []
             # The write precedes the read, or follows the write that was read. A read of the initial value needs no
             # path.

@@ -38,7 +38,8 @@ def _why_not(execution: Execution) -> str:
 @client_check("consistency.eventual", _writes_occur, columns=("f", "value"), measured=True, why_not=_why_not)
 def eventual(execution: Execution, options: Options) -> CheckResult:
     """Once writes stop, all replicas eventually return the same value."""
-    history, run = execution.derive(session_history), execution.trace.run
+    history = execution.derive(session_history)
+    run = execution.trace.run
     real_time = execution.operations.real_time
     skew = real_time.skew_ns
     if skew is None:
@@ -51,7 +52,8 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
     final = final_reads(history, settle or 0, skew)
     sure = final if settle is not None else final.latest().at_rest()
     final = final if settle is not None else final.latest()
-    differing, disagreeing = final.disagreeing(), sure.disagreeing()
+    differing = final.disagreeing()
+    disagreeing = sure.disagreeing()
     facts = _visibility(execution) | _counts(final, differing)
     reasons = [] if run.quiescent or settle is not None else [_why_not_quiescent(differing)]
     if not reasons:
@@ -62,7 +64,8 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
         )
         violations = [_violation(history, sure, key) for key in disagreeing[: options.listed]]
     else:
-        violations, disagreeing = [], []
+        violations = []
+        disagreeing = []
     model = (history.choice.text,) if history.choice else ()
     initial = [guess.with_alternatives(()) if disagreeing else guess for guess in history.assumes]
     rest = [] if reasons else [_quiescence_assumption(settle)]
@@ -154,7 +157,8 @@ def _counts(final: FinalReads, disagreeing: list[int]) -> dict[str, Any]:
 def _visibility(execution: Execution) -> dict[str, Any]:
     """How long it took at most for a write to become visible to the sessions that read its key."""
     staleness = execution.derive(staleness_of)
-    operations, times = staleness.operations_behind, staleness.behind_ns
+    operations = staleness.operations_behind
+    times = staleness.behind_ns
     within: dict[str, Any] = {"stale_reads": len(staleness.stale), "operations": int(operations.max(initial=0))}
     if staleness.clock is not None and not (times < 0).any():
         within["time_ns"] = int(times.max(initial=0))
@@ -177,7 +181,8 @@ def _violation(history: SessionHistory, final: FinalReads, key: int) -> Violatio
     for place in places.tolist():
         by_value.setdefault(int(final.value[place]), []).append(place)
     replicas = {v: list(dict.fromkeys(final.names[int(final.replica[p])] for p in ps)) for v, ps in by_value.items()}
-    of, written = history.sessions.operation, int(final.last_write[key])
+    of = history.sessions.operation
+    written = int(final.last_write[key])
     sources = {v: int(history.sessions.source[final.entry[ps[0]]]) for v, ps in by_value.items() if v}
 
     def how_recent(value: int) -> tuple[bool, int, int]:

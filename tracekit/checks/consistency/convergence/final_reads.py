@@ -81,12 +81,15 @@ def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
 
     Every operation other than a read counts as a write. For a write that never completed, its invocation counts.
     """
-    sessions, operations = history.sessions, history.operations
+    sessions = history.sessions
+    operations = history.operations
     keys = len(sessions.names)
-    key_of, (writing, unclear) = history.operations.keys[0], _find_writes(history)
+    key_of = history.operations.keys[0]
+    writing, unclear = _find_writes(history)
     ends = np.where(operations.outcome == Outcome.OK, operations.end, operations.start)
     writes = np.flatnonzero(writing)
-    answered, over = operations.outcome[writes] == Outcome.OK, ends[writes]
+    answered = operations.outcome[writes] == Outcome.OK
+    over = ends[writes]
     order = writes[order_by(key_of[writes], over)]
     last_write = np.full(keys, -1)
     last_write[key_of[order]] = order
@@ -102,11 +105,14 @@ def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
     if keyless and (key_of[unclear] == sessions.names.index(None)).any():
         judged[:] = False  # An operation without a key may affect any key.
     reads = np.flatnonzero(~sessions.write & judged[sessions.key])
-    key, begun = sessions.key[reads].astype(np.int64), operations.start[sessions.operation[reads]]
+    key = sessions.key[reads].astype(np.int64)
+    begun = operations.start[sessions.operation[reads]]
     margin = settle + skew
     late = np.flatnonzero((begun > finished[key]) & (begun != BEGINNING))
     late = late[begun[late] - margin > finished[key[late]]]
-    reads, key, begun = reads[late], key[late], begun[late]
+    reads = reads[late]
+    key = key[late]
+    begun = begun[late]
     replica, names = _replicas(history, reads)
     at = order_by(key, replica, begun, reads)
     value = np.where(isin(sessions.value[reads], sessions.initial), 0, sessions.value[reads])
@@ -121,7 +127,8 @@ def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
 def _find_writes(history: SessionHistory) -> tuple[Bool, Int64]:
     """The operations that may have changed something, including unread ones, and those that cannot be understood."""
     operations = history.operations
-    f, happened = operations.f, operations.outcome != Outcome.FAIL
+    f = operations.f
+    happened = operations.outcome != Outcome.FAIL
     if f is None or f.texts is None:
         return np.zeros(len(operations), np.bool_), np.arange(len(operations))
     table = np.array([text not in READS for text in f.texts.to_pylist()] + [False], np.bool_)
@@ -134,13 +141,16 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
 
     A recorder may list the members of a set in any order.
     """
-    sessions, operations = history.sessions, history.operations
-    f, answers = operations.f, operations.returned
+    sessions = history.sessions
+    operations = history.operations
+    f = operations.f
+    answers = operations.returned
     if f is None or f.texts is None or answers is None or answers.texts is None:
         return value
     adds = np.flatnonzero(f.values == f.code("add")) if "add" in f.texts.to_pylist() else np.empty(0, np.int64)
     of_sets = np.flatnonzero(isin(sessions.key[reads], history.operations.keys[0][adds]) & (value > 0))
-    out, same = value.copy(), dict[str, int]()
+    out = value.copy()
+    same: dict[str, int] = {}
     _, first, back = np.unique(value[of_sets], return_index=True, return_inverse=True)
     codes = [
         same.setdefault(_sorted_members(str(answers.at(int(sessions.operation[reads[at]])))), int(value[at]))
@@ -171,7 +181,8 @@ def count_replicas(history: SessionHistory) -> int:
 
 def _replicas(history: SessionHistory, reads: Int64) -> tuple[Int64, list[str]]:
     """The replica that served each read, and the replicas' names. If none is recorded, each client has its own."""
-    sessions, trace = history.sessions, history.execution.trace
+    sessions = history.sessions
+    trace = history.execution.trace
     replica = sessions.process[sessions.session[reads]].astype(np.int64)
     names = list(trace.processes)
     server = trace.get("replica.server")

@@ -22,7 +22,8 @@ def final_values(history: SessionHistory, final: FinalReads, key: int, lagging: 
     places = places[np.sort(distinct)]
     _, firsts = np.unique(final.value[places], return_index=True)
     places = places[order_by(~isin(np.arange(len(places)), firsts))[:MAX_READS]]
-    written, name = int(final.last_write[key]), history.key_name(key)
+    written = int(final.last_write[key])
+    name = history.key_name(key)
     last = f"last write, by {history.client(written)}"
     cells = {last: {"text": history.given(written), "event": history.event(written), "wrong": False}}
     for place in places[order_by(final.replica[places])].tolist():

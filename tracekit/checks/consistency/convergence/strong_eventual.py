@@ -16,7 +16,9 @@ from tracekit.execution import Execution
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
-DELIVER, STATE, RESET = "replica.deliver", "replica.state", "replica.reset"
+DELIVER = "replica.deliver"
+STATE = "replica.state"
+RESET = "replica.reset"
 MAX_SHOWN = 3
 """The number of updates that a sentence names."""
 
@@ -48,7 +50,9 @@ class Replicas(Timeline):
 
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
-        update, digest, places = self.values("replica.update"), self.values("replica.digest"), np.arange(len(self.rows))
+        update = self.values("replica.update")
+        digest = self.values("replica.digest")
+        places = np.arange(len(self.rows))
         incarnation = np.maximum.accumulate(np.where(self.first | self.named(RESET), places, 0))
         delivered = self.named(DELIVER)
         at = places[delivered & (update >= 0)]

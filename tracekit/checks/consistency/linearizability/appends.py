@@ -26,8 +26,9 @@ from tracekit.kernels import linearizability_appends as layout
 from tracekit.kernels.engine import kernels
 from tracekit.results import Violation
 
-BEFORE, AFTER = 64, 256
-"""The search for a violation covers at least this many completions before the first conflict, and this many after."""
+# The search for a violation covers at least this many completions before the first conflict, and this many after.
+BEFORE = 64
+AFTER = 256
 
 MIN_BEFORE = 256
 """A key with fewer completions before its first conflict is searched whole."""
@@ -55,7 +56,8 @@ def _value(subhistories: Subhistories) -> Int64:
 
 def decide(subhistories: Subhistories, budget: Budget) -> Findings:
     """Judges `decidable` keys, and declines those that must be searched from their beginning. O(n log n)."""
-    a, key = subhistories.actions, subhistories.key
+    a = subhistories.actions
+    key = subhistories.key
     if not len(key):
         return Findings()
     order, conflict = _linearize(subhistories)
@@ -74,18 +76,23 @@ def _linearize(subhistories: Subhistories) -> tuple[Int64, Int64]:
     run = kernels("linearizability_appends", work=20 * len(entry))
     chains = np.full((layout.FIELDS, len(entry)), -1, np.int64)
     run.split_reads(calls, subhistories.actions.values.encoded[0], bounds, chains)
-    start, end, root = calls[layout.START], calls[layout.END], chains[layout.ROOT]
+    start = calls[layout.START]
+    end = calls[layout.END]
+    root = chains[layout.ROOT]
     reads = np.repeat(np.arange(len(bounds) - 1) % layout.KINDS == layout.READ, np.diff(bounds))
     alone = np.flatnonzero(root < 0)
     root[alone] = alone
     unexplained = alone[reads[alone]]
     conflict = np.full(len(subhistories), NEVER)
     np.minimum.at(conflict, key[unexplained], start[unexplained])
-    low, high = end.copy(), start.copy()
+    low = end.copy()
+    high = start.copy()
     np.minimum.at(low, root, end)
     np.maximum.at(high, root, start)
     roots = np.flatnonzero(root == np.arange(len(root)))
-    low, high, later = low[roots], high[roots], entry[roots] >= 0
+    low = low[roots]
+    high = high[roots]
+    later = entry[roots] >= 0
     # The initial value comes first. At equal times, forward zones come after backward ones.
     by_zone = order_by(key[roots], later, np.where(later, np.minimum(low, high), start[-1]), low < high)
     position = np.empty(len(root), np.int64)
@@ -99,7 +106,8 @@ def _linearize(subhistories: Subhistories) -> tuple[Int64, Int64]:
 
 def _table(subhistories: Subhistories) -> tuple[Int64, Int64, Int64, Int64]:
     """The entry and key of each row, and the kernel's `calls` and `bounds`. An initial value is a put with entry -1."""
-    a, keys = subhistories.actions, np.flatnonzero(subhistories.sizes)
+    a = subhistories.actions
+    keys = np.flatnonzero(subhistories.sizes)
     assert isinstance(a.values, Values), "appends are guarded assignments"
     kind = np.full(len(a.end), layout.PUT, np.int8)
     kind[a.effect == COMPUTED] = layout.APPEND
@@ -113,9 +121,12 @@ def _table(subhistories: Subhistories) -> tuple[Int64, Int64, Int64, Int64]:
     sizes[keys * layout.KINDS] += 1
     bounds = np.append(0, np.cumsum(sizes))
     initial = bounds[keys * layout.KINDS]
-    calls, code = np.empty((layout.NIL + 1, len(entry)), np.int64), _value(subhistories)[entry]
+    calls = np.empty((layout.NIL + 1, len(entry)), np.int64)
+    code = _value(subhistories)[entry]
     code[initial] = subhistories.initial[keys]
-    calls[layout.START], calls[layout.END], calls[layout.NIL] = a.start[entry], a.end[entry], code == ABSENT
+    calls[layout.START] = a.start[entry]
+    calls[layout.END] = a.end[entry]
+    calls[layout.NIL] = code == ABSENT
     calls[layout.START, initial] = calls[layout.END, initial] = BEGINNING - 1
     offsets = a.values.encoded[1]
     calls[layout.OFFSET] = offsets[code] + 1  # The quotes are left out.
@@ -125,7 +136,9 @@ def _table(subhistories: Subhistories) -> tuple[Int64, Int64, Int64, Int64]:
 
 def _search_near(subhistories: Subhistories, conflict: Int64, budget: Budget) -> Findings:
     """Searches each key that has a conflict around that time. Declines the keys for which that finds no violation."""
-    broken, undecided, declined = dict[int, Broken](), dict[int, Undecided](), set[int]()
+    broken: dict[int, Broken] = {}
+    undecided: dict[int, Undecided] = {}
+    declined: set[int] = set()
     for key, part in each_key(of_keys(subhistories, conflict != NEVER)):
         if np.count_nonzero(part.actions.end < conflict[key]) < MIN_BEFORE:
             declined.add(key)
@@ -155,14 +168,18 @@ def _window(part: Subhistories, time: int) -> tuple[Subhistories, int]:
     """
     a = part.actions
     by_end = order_by(a.end)[: np.count_nonzero(a.end != NEVER)]
-    position, reads = int(np.searchsorted(a.end[by_end], time)), a.effect == ANY
+    position = int(np.searchsorted(a.end[by_end], time))
+    reads = a.effect == ANY
     horizon = a.end[by_end[: position + AFTER][-1]]
-    kept, skipped = np.where(reads, a.end, a.start) <= horizon, 0
+    kept = np.where(reads, a.end, a.start) <= horizon
+    skipped = 0
     early = by_end[: position - BEFORE]
     for put in early[a.effect[early] >= 0][-1:].tolist():
         before = (a.end < a.start[put]) | (reads & (a.start <= a.end[put]))
-        kept, skipped = kept & ~before, int(np.count_nonzero(before))
-    value, crashed = _value(part), np.flatnonzero(kept & (a.end == NEVER))
+        kept = kept & ~before
+        skipped = int(np.count_nonzero(before))
+    value = _value(part)
+    crashed = np.flatnonzero(kept & (a.end == NEVER))
     if len(crashed):
         # JSON escapes each character on its own, so a part of a string is also a part of its canonical JSON.
         shown = "\n".join(map(a.values.text, unique(value[kept & reads]).tolist()))

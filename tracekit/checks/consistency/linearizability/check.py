@@ -32,8 +32,9 @@ from tracekit.trace.schema import Kind
 MAX_LISTED = 20
 """How many undecided keys are described."""
 
-MAX_PICTURES, PICTURE_BUDGET_S = 8, 0.3
-"""How many violations get a picture, and the budget for finding the order in each picture."""
+# How many violations get a picture, and the budget for finding the order in each picture.
+MAX_PICTURES = 8
+PICTURE_BUDGET_S = 0.3
 
 WITNESS_BUDGET_S = 3.0
 """The budget for minimizing witnesses and for finding the smallest skew that would excuse them."""
@@ -79,7 +80,8 @@ def _judge(execution: Execution, options: Options) -> CheckResult:
     unusable = execution.unusable("value")
     if unusable and (history.model.valued or "value" in execution.trace):
         return CheckResult(reasons=(unusable,), rests_on=(*rests_on, history.choice.text))
-    subhistories, budget = split_by_key(history), Budget(options.budget_s)
+    subhistories = split_by_key(history)
+    budget = Budget(options.budget_s)
     unclear = find_unclear(subhistories)
     judgement = readings.judge_all_readings(of_keys(subhistories, ~unclear.keys), budget)
     result = _result(judgement, unclear, options)
@@ -106,8 +108,10 @@ class _Unclear:
 
 def find_unclear(subhistories: Subhistories) -> _Unclear:
     """Finds the operations whose effect or timing is unknown. O(m)."""
-    history, actions = subhistories.history, subhistories.actions
-    operations, (key, names) = history.operations, history.keys
+    history = subhistories.history
+    actions = subhistories.actions
+    operations = history.operations
+    key, names = history.keys
     skew = history.skew or 0
     by = f" more than {duration(skew)}" if skew else ""
     early = (
@@ -117,7 +121,9 @@ def find_unclear(subhistories: Subhistories) -> _Unclear:
     stepped = history.execution.derive(skewed.unordered_calls) & ~operations.doubtful
     if stepped.any():
         stepped &= out_of_turn(history.execution.trace, operations, skew)
-    undecided, reasons, excuses = np.zeros(len(subhistories), np.bool_), [], []
+    undecided = np.zeros(len(subhistories), np.bool_)
+    reasons = []
+    excuses = []
     for some, code, what in (
         (np.flatnonzero(stepped), Why.CONTRADICTORY, early),
         (np.flatnonzero(operations.doubtful), Why.AMBIGUOUS, _what_is_doubtful(operations)),
@@ -133,7 +139,8 @@ def find_unclear(subhistories: Subhistories) -> _Unclear:
             continue
         keys = np.zeros(len(subhistories), np.bool_)
         keys[key[some]] = True
-        subject, lost = f"{count(len(some), 'operation')} {what}", code is Why.EVENTS_MISSING
+        subject = f"{count(len(some), 'operation')} {what}"
+        lost = code is Why.EVENTS_MISSING
         if None in names and len(names) > 1 and keys[names.index(None)]:
             excuses.append((Statement(code, f"{subject} may affect any key"), np.ones(len(subhistories), np.bool_)))
         elif lost:
@@ -152,21 +159,26 @@ def _what_is_doubtful(operations: Operations) -> str:
 
 
 def _result(judgement: Judgement, unclear: _Unclear, options: Options) -> CheckResult:
-    subhistories, final, history = judgement.subhistories, judgement.found, judgement.subhistories.history
-    operations, skew = history.operations, history.skew
+    subhistories = judgement.subhistories
+    final = judgement.found
+    history = judgement.subhistories.history
+    operations = history.operations
+    skew = history.skew
     reasons = [*unclear.reasons, *_why_not_by_revisions(subhistories, final), *judgement.reasons]
     for why, keys in unclear.excuses:
         if excused := [key for key in final.broken if keys[key]]:
             reasons.append(why.reworded(f"{subhistories.listed(excused)}: not linearizable as recorded, but {why}"))
             final = replace(final, broken={key: one for key, one in final.broken.items() if not keys[key]})
     reasons += [_why_undecided(subhistories, key, left) for key, left in list(final.undecided.items())[:MAX_LISTED]]
-    checked, steps = len(history.actions.checked), tuple[str, ...]()
+    checked = len(history.actions.checked)
+    steps = tuple[str, ...]()
     if not reasons and not final.broken:
         if not checked:
             reasons.append(why_no_response(operations, _why_nothing_checked(history)))
             steps = _how_to_check_updates(history)
         elif (history.actions.effect != ANY).any() and (coarse := why_no_real_time(operations)):
-            reasons, steps = [coarse], (FINER_TIMES, *responses_only.ADVICE[1:])
+            reasons = [coarse]
+            steps = (FINER_TIMES, *responses_only.ADVICE[1:])
     real_time = operations.real_time.text
     if operations.real_time.overridden:
         real_time = real_time.reworded(f"{real_time}, checked with a skew of {duration(skew or 0)}")
@@ -210,7 +222,8 @@ def _how_to_check_updates(history: History) -> tuple[str, ...]:
 
 def _about_results(history: History, violated: bool) -> Iterator[Statement]:
     """Says which results are not checked, and guesses what the results of a counter's updates mean."""
-    a, choice = history.actions, history.choice_or_default
+    a = history.actions
+    choice = history.choice_or_default
     if a.unread:
         yield Statement(
             Assumed.MODEL, f"the results of {listed(a.unread)} are not checked, because the model defines none"
@@ -222,14 +235,16 @@ def _about_results(history: History, violated: bool) -> Iterator[Statement]:
         others = []
         if violated and (counted == counted[0]).all() and (a.effect == ANY).any():
             evidence = f"every update returned {a.calls.values.text(int(counted[0]))}"
-            reading, model = "that value is only an acknowledgment", choice.spelled(returns="nothing")
+            reading = "that value is only an acknowledgment"
+            model = choice.spelled(returns="nothing")
             others = [Alternative(reading, evidence, choice.option(returns="nothing"), options={"model": model})]
         yield Guess(Assumed.MODEL, "updates return the count", "assumed", choice.option(returns="count"), others)
 
 
 def _why_not_by_revisions(subhistories: Subhistories, findings: Findings) -> list[Statement]:
     """The reason if the model asserts revisions and some keys lack them."""
-    choice, (_, numbered) = subhistories.history.choice, findings.methods["revisions"]
+    choice = subhistories.history.choice
+    _, numbered = findings.methods["revisions"]
     if choice is None or not choice.revision_asserts or numbered == np.count_nonzero(subhistories.sizes):
         return []
     why = "some keys are not checked in revision order, because some of their operations have no revision"
@@ -319,7 +334,8 @@ def _advice(subhistories: Subhistories, findings: Findings, options: Options) ->
 
 def _certificate(subhistories: Subhistories, findings: Findings) -> dict[str, Any] | None:
     """A linearization of every key, as a list of invocations (or completions, where those are missing)."""
-    total, event = len(subhistories.key), subhistories.history.event
+    total = len(subhistories.key)
+    event = subhistories.history.event
     if not total:
         return None
     if total > MAX_CERTIFIED:
@@ -334,7 +350,8 @@ def _certificate(subhistories: Subhistories, findings: Findings) -> dict[str, An
 
 
 def _facts(subhistories: Subhistories, findings: Findings, unclear: list[int]) -> dict[str, Any]:
-    history, operations = subhistories.history, subhistories.history.operations
+    history = subhistories.history
+    operations = subhistories.history.operations
     facts: dict[str, Any] = {
         "ok": int((operations.outcome == Outcome.OK).sum()),
         "failed": int((operations.outcome == Outcome.FAIL).sum()),

@@ -32,7 +32,8 @@ def judge(subhistories: Subhistories, budget: Budget) -> Findings:
     inserted only once. Reads of a string show the order of its appends. Other long queues and stacks are swept,
     and everything else is searched.
     """
-    choice, left = subhistories.history.choice, subhistories.sizes > 0
+    choice = subhistories.history.choice
+    left = subhistories.sizes > 0
     findings = Findings()
 
     def take(name: str, method: str, chosen: Bool, decide: Callable[[Subhistories], Findings]) -> None:

@@ -33,7 +33,8 @@ def operations_around(subhistories: Subhistories, key: int, wrong: int, budget: 
     counts the operations left out just before each one.
     """
     part = single_key(subhistories, key)
-    a, culprit = part.actions, int(np.argmax(part.actions.operation == wrong))
+    a = part.actions
+    culprit = int(np.argmax(part.actions.operation == wrong))
     until = int(a.end[culprit])
     if until == NEVER or a.operation[culprit] != wrong:
         return None
@@ -45,7 +46,8 @@ def operations_around(subhistories: Subhistories, key: int, wrong: int, budget: 
     by_start = np.append(begun, culprit)[order_by(np.append(a.start[begun], a.start[culprit]))]
     shown = _choose_shown(part, by_start, culprit, order)
     place = {entry: int(np.argmax(by_start == entry)) for entry in shown}
-    operations, last = [], -1
+    operations = []
+    last = -1
     for entry in shown:
         operations.append(
             {
@@ -97,7 +99,8 @@ def _linearize_others(
     order = np.array([entry_of[operation] for operation in findings.orders[0].tolist()], np.int64)
     if part.actions.calls is not None or (part.actions.effect[order] == COMPUTED).any():
         return order, {}
-    values, current = {}, int(part.initial[0]) if not late else ANY
+    values = {}
+    current = int(part.initial[0]) if not late else ANY
     for entry in order.tolist():
         a = part.actions
         current = (
@@ -112,7 +115,8 @@ def _points(part: Subhistories, order: Int64, until: int) -> list[int]:
     a = part.actions
     if not len(order):
         return []
-    start, end = a.start[order], np.minimum(a.end[order], until)
+    start = a.start[order]
+    end = np.minimum(a.end[order], until)
     earliest = np.maximum.accumulate(np.where(start == BEGINNING, end, start))
     latest = np.maximum(np.minimum.accumulate(end[::-1])[::-1], earliest)
     first = np.flatnonzero(np.append(True, (np.diff(earliest) != 0) | (np.diff(latest) != 0)))
@@ -138,9 +142,11 @@ def _choose_shown(part: Subhistories, by_start: Int64, culprit: int, order: Int6
 
 
 def _operation(part: Subhistories, entry: int, until: int) -> dict[str, Any]:
-    a, history = part.actions, part.history
+    a = part.actions
+    history = part.history
     operation = int(a.operation[entry])
-    start, end = int(a.start[entry]), int(a.end[entry])
+    start = int(a.start[entry])
+    end = int(a.end[entry])
     return {
         "client": history.client(operation),
         "text": history.brief(operation),

@@ -84,7 +84,8 @@ class Judgement:
 
 def judge_all_readings(subhistories: Subhistories, budget: Budget) -> Judgement:
     """Judges every key."""
-    result, choice = _judge_one_reading(subhistories, budget), subhistories.history.choice
+    result = _judge_one_reading(subhistories, budget)
+    choice = subhistories.history.choice
     assert choice is not None, "judged under a model"
     result = replace(result, assumes=assumed_empty(choice))
     if result.found.broken and choice.initial is None and choice.model.empty:
@@ -92,7 +93,8 @@ def judge_all_readings(subhistories: Subhistories, budget: Budget) -> Judgement:
         result = _as_first_read(result, budget) if of_registers else _as_filled(result, choice, budget)
     if result.found.broken and subhistories.history.only_read:
         return replace(result, found=replace(result.found, broken={}), reasons=(*result.reasons, ONLY_READS))
-    weaker, keys = choice.model.weaker, isin(np.arange(len(subhistories)), list(result.found.broken))
+    weaker = choice.model.weaker
+    keys = isin(np.arange(len(subhistories)), list(result.found.broken))
     if keys.any() and weaker and choice.origin is Chosen.INFERRED and _consumers(subhistories) > 1:
         as_weaker = split_by_key(replace(subhistories.history, choice=parse_model(weaker, origin=Chosen.INFERRED)))
         result, excused = result.read_as(as_weaker, keys, budget, only_excused=True)
@@ -106,7 +108,8 @@ def judge_all_readings(subhistories: Subhistories, budget: Budget) -> Judgement:
 
 def _consumers(subhistories: Subhistories) -> int:
     """The number of clients that dequeued. With several consumers, a queue is rarely meant to be FIFO."""
-    calls, of = subhistories.calls, subhistories.actions.operation
+    calls = subhistories.calls
+    of = subhistories.actions.operation
     takes = calls.function == (calls.functions.index("dequeue") if "dequeue" in calls.functions else -1)
     return len(unique(subhistories.history.operations.process[of[takes]]))
 
@@ -125,12 +128,10 @@ def _judge_one_reading(subhistories: Subhistories, budget: Budget) -> Judgement:
 
 def _try_initial_values(subhistories: Subhistories, findings: Findings) -> Findings:
     """Tries other initial values for the broken registers, including values that were also written later."""
-    a, key, first, budget = (
-        subhistories.actions,
-        subhistories.key,
-        infer_initial_values(subhistories),
-        Budget(INITIAL_VALUES_BUDGET_S),
-    )
+    a = subhistories.actions
+    key = subhistories.key
+    first = infer_initial_values(subhistories)
+    budget = Budget(INITIAL_VALUES_BUDGET_S)
     early = (a.equals != ANY) & (a.start <= first_update_times(subhistories)[key]) & ~expect_failed_writes(subhistories)
     by_key = order_by(key)
     bounds = np.searchsorted(key[by_key], np.arange(len(subhistories) + 1))
@@ -165,8 +166,10 @@ def _as_first_read(result: Judgement, budget: Budget) -> Judgement:
 
 def _as_occupied(result: Judgement) -> Judgement:
     """Doubts the empty start if each broken key was found to exist before any write of it, as by a refused setnx."""
-    subhistories, keys = result.subhistories, list(result.found.broken)
-    a, first_write = subhistories.actions, np.full(len(subhistories), NEVER)
+    subhistories = result.subhistories
+    keys = list(result.found.broken)
+    a = subhistories.actions
+    first_write = np.full(len(subhistories), NEVER)
     np.minimum.at(first_write, subhistories.key[a.effect > ABSENT], a.start[a.effect > ABSENT])
     found = subhistories.having((a.differs == ABSENT) & (a.end < first_write[subhistories.key]))
     if not found[keys].all() or subhistories.having(a.equals == ABSENT)[keys].any():
@@ -178,9 +181,11 @@ def _as_occupied(result: Judgement) -> Judgement:
 
 def _as_filled(result: Judgement, choice: Choice, budget: Budget) -> Judgement:
     """Judges objects again with any initial state, if an operation breaks them that may precede every update."""
-    subhistories, operations = result.subhistories, result.subhistories.history.operations
+    subhistories = result.subhistories
+    operations = result.subhistories.history.operations
     keys: Bool = np.zeros(len(subhistories), np.bool_)
-    changed, changes = first_update_times(subhistories), subhistories.actions.effect != ANY
+    changed = first_update_times(subhistories)
+    changes = subhistories.actions.effect != ANY
     for key, broken in result.found.broken.items():
         if subhistories.history.skew is None or operations.start[broken.breaks] <= changed[key]:
             of = subhistories.actions.operation[changes & (subhistories.key == key)]

@@ -59,7 +59,8 @@ def written_once(subhistories: Subhistories) -> Bool:
     All their operations are plain writes and reads, no value is written twice, and nobody writes the initial value. A
     read that would accept two values (an absent key or "") can meet only one of them.
     """
-    a, key = subhistories.actions, subhistories.key
+    a = subhistories.actions
+    key = subhistories.key
     if a.calls is not None:
         return np.zeros(len(subhistories), np.bool_)
     write = (a.effect >= 0) & (a.equals == ANY) & (a.differs == ANY)
@@ -108,21 +109,25 @@ class Clusters:
 
 def clusters_of(subhistories: Subhistories) -> Clusters:
     """Finds the clusters of keys that are all `written_once`. O(n log n)."""
-    a, key = subhistories.actions, subhistories.key
+    a = subhistories.actions
+    key = subhistories.key
     writes = a.effect != ANY
     value = np.where(writes, a.effect, a.equals)
     value[~writes & (a.or_equals != ANY)] = ABSENT
-    written, size = np.flatnonzero(writes), max(len(a.values), 1)
+    written = np.flatnonzero(writes)
+    size = max(len(a.values), 1)
     is_initial = value == subhistories.initial[key]
     if size > 16 * len(key):  # One key of many has few of the values.
-        value, size = factorize(value)[1], len(key) + 1
+        value = factorize(value)[1]
+        size = len(key) + 1
     # A table lookup is five times faster than a binary search, and is right unless keys share a value.
     table = np.full(size, -1, np.int32)
     table[value[written]] = np.arange(len(written), dtype=np.int32)
     cluster = table[value].astype(np.int64)
     missed = np.flatnonzero((cluster >= 0) & (np.append(key[written], -1)[cluster] != key))
     if len(missed):
-        names, wanted = key[written] * size + value[written], key[missed] * size + value[missed]
+        names = key[written] * size + value[written]
+        wanted = key[missed] * size + value[missed]
         order = order_by(names)
         place = order[np.searchsorted(names[order][:-1], wanted)]
         cluster[missed] = np.where(names[place] == wanted, place, -1)
@@ -156,9 +161,13 @@ class _Zones:
 
 
 def _zones_of(subhistories: Subhistories) -> _Zones:
-    a, key, n, keys = subhistories.actions, subhistories.key, len(subhistories.key), len(subhistories)
+    a = subhistories.actions
+    key = subhistories.key
+    n = len(subhistories.key)
+    keys = len(subhistories)
     clusters = clusters_of(subhistories)
-    cluster, writer = clusters.cluster, clusters.writer
+    cluster = clusters.cluster
+    writer = clusters.writer
     run = kernels("linearizability_zones", work=2 * n)
     low, high = np.full((2, len(writer)), INITIAL_WRITE_TIME, np.int64)
     last = np.full(len(writer), -1, np.int64)
@@ -175,9 +184,13 @@ def _zones_of(subhistories: Subhistories) -> _Zones:
 
 
 def _by_zones(subhistories: Subhistories) -> Findings:
-    a, key, zones = subhistories.actions, subhistories.key, _zones_of(subhistories)
-    breaks, clashes = np.full(len(subhistories), -1, np.int64), np.flatnonzero(zones.one >= 0)
-    one, two = zones.one[clashes], zones.two[clashes]
+    a = subhistories.actions
+    key = subhistories.key
+    zones = _zones_of(subhistories)
+    breaks = np.full(len(subhistories), -1, np.int64)
+    clashes = np.flatnonzero(zones.one >= 0)
+    one = zones.one[clashes]
+    two = zones.two[clashes]
     breaks[clashes] = zones.last[np.where(zones.high[one] >= zones.high[two], one, two)]
     breaks[key[zones.wrong[::-1]]] = zones.wrong[::-1]
     broken = {
@@ -201,7 +214,9 @@ def _by_zones(subhistories: Subhistories) -> Findings:
 
 def _has_order(subhistories: Subhistories, skew: int) -> bool:
     """Whether the clusters of one key can be ordered, given program order and the skew."""
-    clusters, before, a = clusters_of(subhistories), previous(subhistories), subhistories.actions
+    clusters = clusters_of(subhistories)
+    before = previous(subhistories)
+    a = subhistories.actions
     of = clusters.cluster
     writer = clusters.writer[of]
     ends = np.where(a.end == NEVER, NEVER, np.minimum(a.end, LATEST_END) + skew)
@@ -211,17 +226,20 @@ def _has_order(subhistories: Subhistories, skew: int) -> bool:
     if (of < 0).any() or early.any() or clusters.writes[follows[same]].any():
         return False
     used, place = factorize(of)
-    n, zone = len(used), np.stack([np.full(len(used), NEVER), np.full(len(used), INITIAL_WRITE_TIME)], axis=1)
+    n = len(used)
+    zone = np.stack([np.full(len(used), NEVER), np.full(len(used), INITIAL_WRITE_TIME)], axis=1)
     np.minimum.at(zone[:, 0], place, ends)
     np.maximum.at(zone[:, 1], place, a.start)
     zone[clusters.writer[used] < 0, 0] = INITIAL_WRITE_TIME  # The initial value precedes everything.
-    source, target = place[before[follows[~same]]], place[follows[~same]]
+    source = place[before[follows[~same]]]
+    target = place[follows[~same]]
     by_source = order_by(source)
     first = np.searchsorted(source[by_source], np.arange(n + 1))
     waits = np.bincount(target, minlength=n).astype(np.int64)
     sorting = np.stack([order_by(zone[:, side]) for side in (0, 1)], axis=1)
     run = kernels("linearizability_values", work=4 * len(subhistories.key))
-    free, order = np.zeros(n, np.int64), np.zeros(n, np.int64)
+    free = np.zeros(n, np.int64)
+    order = np.zeros(n, np.int64)
     placed: int = run.values_order(zone, sorting, first, target[by_source], waits, free, order)
     return placed == n
 
@@ -258,9 +276,11 @@ def _find_stale_read(subhistories: Subhistories, skew: int, budget: Budget) -> V
     """The violation of one key: the first read that cannot be explained, and what had replaced its value."""
     time = _time_of_first_violation(subhistories, skew, budget)
     then = _prefix(subhistories, time, skew)
-    clusters, answered = clusters_of(then), (then.actions.end == time) & (then.actions.effect == ANY)
+    clusters = clusters_of(then)
+    answered = (then.actions.end == time) & (then.actions.effect == ANY)
     for read in np.flatnonzero(answered).tolist():
-        own, operation = int(clusters.cluster[read]), int(then.actions.operation[read])
+        own = int(clusters.cluster[read])
+        operation = int(then.actions.operation[read])
         writer = int(clusters.writer[own]) if own >= 0 else -1
         guessed = writer < 0 and subhistories.history.choice_or_default.initial in (None, "any")
         if guessed and subhistories.initial[0] != ABSENT and np.count_nonzero(clusters.cluster == own) == 1:
@@ -289,7 +309,8 @@ def _time_of_first_violation(subhistories: Subhistories, skew: int, budget: Budg
             time = noticed - 1
             budget.take(once)
         return time + 1
-    low, high = -1, len(ends) - 1
+    low = -1
+    high = len(ends) - 1
     while high - low > 1 and budget.left > 0:
         middle = (low + high) // 2
         budget.take(once)
@@ -300,14 +321,16 @@ def _time_of_first_violation(subhistories: Subhistories, skew: int, budget: Budg
 
 def _time_of_some_violation(subhistories: Subhistories) -> int | None:
     """Some time by which one key's history certainly has no linearization; None if it has one."""
-    zones, a = _zones_of(subhistories), subhistories.actions
+    zones = _zones_of(subhistories)
+    a = subhistories.actions
     if not zones.count[0]:
         return None
     times = a.end[zones.wrong].tolist()
     if zones.one[0] >= 0:
         # Each of the two values has an operation that began after the other's first completion. A write counts from its
         # invocation, and a read from its completion.
-        there, of = np.where(a.effect == ANY, a.end, a.start), zones.clusters.cluster
+        there = np.where(a.effect == ANY, a.end, a.start)
+        of = zones.clusters.cluster
         pair = int(zones.one[0]), int(zones.two[0])
         times.append(max(there[(of == c) & (a.start > zones.low[d])].min() for c, d in (pair, pair[::-1])))
     return int(min(times))
@@ -315,8 +338,11 @@ def _time_of_some_violation(subhistories: Subhistories) -> int | None:
 
 def _overwrite_chain(subhistories: Subhistories, clusters: Clusters, read: int, skew: int) -> list[tuple[int, int]]:
     """Why a read is stale, as (earlier, later) pairs from the read back to its write; empty if it is not stale."""
-    a, of, own = subhistories.actions, clusters.cluster, clusters.cluster[read]
-    initial, began_before = clusters.writer[own] < 0, _before(subhistories, read, skew)
+    a = subhistories.actions
+    of = clusters.cluster
+    own = clusters.cluster[read]
+    initial = clusters.writer[own] < 0
+    began_before = _before(subhistories, read, skew)
     levels = [of == own]
     while True:
         reached = np.ones(len(of), np.bool_) if initial and len(levels) == 1 else _after(subhistories, levels[-1], skew)
@@ -330,7 +356,8 @@ def _overwrite_chain(subhistories: Subhistories, clusters: Clusters, read: int, 
     # The clearest proof is a write between the one that was read and the read. Prefer the last such write.
     between = order_by((clusters.writes & reached)[newer], a.start[newer])
     proof = int(newer[between[-1]])
-    steps, later = [(proof, read)], _pick(reached & (of == of[proof]), clusters.writes, a.start)
+    steps = [(proof, read)]
+    later = _pick(reached & (of == of[proof]), clusters.writes, a.start)
     for back in range(len(levels) - 1, -1, -1):
         if back == 0 and initial:
             break  # The initial value precedes everything.
@@ -345,9 +372,12 @@ def _describe_stale_read(
     subhistories: Subhistories, clusters: Clusters, steps: list[tuple[int, int]], read: int
 ) -> Violation:
     """Describes a stale read. steps: the result of `_overwrite_chain`."""
-    history, op, program = subhistories.history, subhistories.actions.operation, subhistories.program
+    history = subhistories.history
+    op = subhistories.actions.operation
+    program = subhistories.program
     replaced = int(clusters.writer[clusters.cluster[steps[0][0]]])
-    who, newer = history.who(op[replaced]), history.value(op[replaced])
+    who = history.who(op[replaced])
+    newer = history.value(op[replaced])
     subject = "it" if who == history.who(read) else who
     initial = len(steps) == 1 or clusters.writer[clusters.cluster[steps[-1][0]]] < 0
     change = f"written {newer}" if initial else f"replaced it with {newer}"
@@ -379,7 +409,8 @@ def _pick(chosen: Bool, writes: Bool, start: Int64) -> int:
 
 def _after(subhistories: Subhistories, chosen: Bool, skew: int) -> Bool:
     """The operations that certainly follow at least one of the chosen ones."""
-    a, done = subhistories.actions, chosen & (subhistories.actions.end != NEVER)
+    a = subhistories.actions
+    done = chosen & (subhistories.actions.end != NEVER)
     later: Bool = a.start > np.minimum(a.end[done], LATEST_END).min(initial=LATEST_END) + skew
     if subhistories.program is not None:
         client, turn = subhistories.program.T

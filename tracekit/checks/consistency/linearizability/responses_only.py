@@ -43,16 +43,21 @@ def judge_without_invocations(execution: Execution, options: Options, judge: Che
 
 def with_starts(execution: Execution, *, longest: bool) -> Execution:
     """The same run with a start time for every call, making the calls as long or as short as possible."""
-    operations, trace, model = execution.operations, execution.trace, execution.derive(history_of).model
+    operations = execution.operations
+    trace = execution.trace
+    model = execution.derive(history_of).model
     clock = trace.get(operations.real_time.column or "")
     start = (operations.row if clock is None else clock.values[operations.row]).astype(np.int64)
     order = order_by(operations.process, trace.seq[operations.row])
-    follows, earliest = np.append(False, np.diff(operations.process[order]) == 0), start.copy()
+    follows = np.append(False, np.diff(operations.process[order]) == 0)
+    earliest = start.copy()
     _, tick, answers = np.unique(start, return_inverse=True, return_counts=True)
     # Another response with the same timestamp may have come after the next call began.
     after = start + (answers[tick] == 1)
     earliest[order] = np.minimum(np.where(follows, np.roll(after[order], 1), start.min()), start[order])
-    f, given, slow = operations.f, operations.returned, np.full(len(start), longest)
+    f = operations.f
+    given = operations.returned
+    slow = np.full(len(start), longest)
     if given is not None and f is not None and f.texts is not None:
         calls = np.array([model.canonical(name) or "" for name in f.texts.to_pylist()])[f.values]
         # A consumer may well log an element before its producer does, or narrowly miss it.

@@ -27,14 +27,19 @@ BEFORE_ALL = -(2**63)
 
 def decide(subhistories: Subhistories) -> Findings:
     """Judges keys in revision order. Declines keys that lack revisions, and those that fail unless it is asserted."""
-    history, keys = subhistories.history, unique(subhistories.key).tolist()
-    column, completion = history.execution.trace.get("history.revision"), history.operations.completion
+    history = subhistories.history
+    keys = unique(subhistories.key).tolist()
+    column = history.execution.trace.get("history.revision")
+    completion = history.operations.completion
     if not keys or column is None or column.texts is not None or column.values.dtype.kind != "i":
         return Findings(declined=frozenset(keys))
-    number, known = column.values[completion].astype(np.int64), (completion >= 0) & column.present[completion]
+    number = column.values[completion].astype(np.int64)
+    known = (completion >= 0) & column.present[completion]
     by_key = order_by(subhistories.key)
     bounds = np.searchsorted(subhistories.key[by_key], np.arange(len(subhistories) + 1))
-    broken, orders, declined = dict[int, Broken](), dict[int, Int64](), set[int]()
+    broken: dict[int, Broken] = {}
+    orders: dict[int, Int64] = {}
+    declined: set[int] = set()
     for key in keys:
         entries = by_key[bounds[key] : bounds[key + 1]]
         of = subhistories.actions.operation[entries]
@@ -75,7 +80,8 @@ def _replay(subhistories: Subhistories, order: Int64, unanswered: Int64) -> Brok
     for entry in unanswered[order_by(-a.start[unanswered])].tolist():
         if equals[entry] == ANY and effect[entry] >= 0:
             writes.setdefault(effect[entry], []).append(entry)  # The write that began first is used first.
-    state, last = int(subhistories.initial[subhistories.key[order[0]]]) if len(order) else ABSENT, -1
+    state = int(subhistories.initial[subhistories.key[order[0]]]) if len(order) else ABSENT
+    last = -1
     placed: list[int] = []
     for entry in order.tolist():
         wanted = equals[entry]
@@ -94,9 +100,11 @@ def _replay(subhistories: Subhistories, order: Int64, unanswered: Int64) -> Brok
                 return None
             if not after:
                 return None
-            state, last = after[0], entry
+            state = after[0]
+            last = entry
         elif effect[entry] != ANY:
-            state, last = effect[entry], entry
+            state = effect[entry]
+            last = entry
     sequence = np.array(placed, np.int64)
     late = _find_inversion(a.start[sequence], a.end[sequence])
     if late is None:
@@ -117,7 +125,8 @@ def _find_inversion(start: Int64, end: Int64) -> tuple[int, int] | None:
 
 
 def _describe_wrong_read(subhistories: Subhistories, entry: int, last: int, state: int) -> Broken:
-    history, operation = subhistories.history, subhistories.actions.operation[entry]
+    history = subhistories.history
+    operation = subhistories.actions.operation[entry]
     was = subhistories.actions.values.text(state)
     text = f"{history.did(operation)}, but {history.object_name(operation)} was {was} at that point in revision order."
     later = Statement(Link.REVISION, "has a later revision than the other", tie="has a later revision than {}")

@@ -49,7 +49,8 @@ def with_program_order(subhistories: Subhistories) -> tuple[Subhistories, Bool]:
 
 def _program_positions(execution: Execution) -> NDArray[np.int64]:
     """Shape (operations, 2): each operation's client, or -1, and its position in program order."""
-    trace, operations = execution.trace, execution.operations
+    trace = execution.trace
+    operations = execution.operations
     seq = trace.seq[operations.row]
     turn = inverse_permutation(order_by(operations.process, seq))
     concurrent = unique(operations.process[overlapping(trace, operations)])
@@ -93,11 +94,14 @@ def allow_for_skew(
 
 def _without_clocks(subhistories: Subhistories, findings: Findings, budget: Budget) -> tuple[Findings, list[Statement]]:
     """Keeps the violations that program order or messages prove. No key can be shown to hold without the clocks."""
-    share, proven = Budget(min(CLOCKLESS_BUDGET_S, budget.left)), dict[int, Broken]()
+    share = Budget(min(CLOCKLESS_BUDGET_S, budget.left))
+    proven: dict[int, Broken] = {}
     if findings.broken and len(subhistories.history.execution.happens_before.receives):
-        for key, broken in findings.broken.items():
-            if share.left > 0 and _proven_by_messages(subhistories, key, broken, share):
-                proven[key] = broken
+        proven = {
+            key: broken
+            for key, broken in findings.broken.items()
+            if share.left > 0 and _proven_by_messages(subhistories, key, broken, share)
+        }
     if remaining := [key for key in findings.broken if key not in proven]:
         ordered, _ = with_program_order(of_keys(subhistories, isin(np.arange(len(subhistories)), remaining)))
         proven |= judge(ordered, _span(ordered), share).broken
@@ -121,12 +125,15 @@ def _span(subhistories: Subhistories) -> int:
 
 def _proven_by_messages(subhistories: Subhistories, key: int, broken: Broken, budget: Budget) -> bool:
     """Whether happens-before confirms every ordering that the witness of a violation takes from the clocks."""
-    execution, operations = subhistories.history.execution, subhistories.history.operations
+    execution = subhistories.history.execution
+    operations = subhistories.history.operations
     part = of_keys(subhistories, np.arange(len(subhistories)) == key)
     budget.take(registers.SETUP_STEPS + len(subhistories.key))
-    a, events = part.actions, broken.describe(budget).events
+    a = part.actions
+    events = broken.describe(budget).events
     rows = np.array([execution.trace.find(event.event) for event in events], np.int64)
-    invoke, completion = operations.invoke[a.operation], operations.completion[a.operation]
+    invoke = operations.invoke[a.operation]
+    completion = operations.completion[a.operation]
     shown = isin(invoke, rows) | isin(completion, rows)
     earlier, later = np.nonzero(a.end[shown][:, None] < a.start[shown])
     if not execution.happens_before.precedes(completion[shown][earlier], invoke[shown][later]).all():
@@ -137,7 +144,9 @@ def _proven_by_messages(subhistories: Subhistories, key: int, broken: Broken, bu
 
 def break_ties(subhistories: Subhistories) -> Subhistories:
     """Breaks all ties between equal times, by sequence number and then by row."""
-    a, operations, trace = subhistories.actions, subhistories.history.operations, subhistories.history.execution.trace
+    a = subhistories.actions
+    operations = subhistories.history.operations
+    trace = subhistories.history.execution.trace
     row = np.concatenate([operations.invoke[a.operation], operations.completion[a.operation]])
     order = order_by(np.concatenate([a.start, a.end]), trace.seq[row], row)
     rank = inverse_permutation(order)
@@ -177,7 +186,8 @@ def find_excusing_skew(subhistories: Subhistories, key: int, skew: int, budget: 
         return None if outcome.undecided else bool(outcome.broken)
 
     ended = a.end[a.end != NEVER]
-    low, high = skew, max(skew + 1, int(a.start.max()) - int(ended.min())) if len(ended) else skew + 1
+    low = skew
+    high = max(skew + 1, int(a.start.max()) - int(ended.min())) if len(ended) else skew + 1
     if (answer := broken(high)) is not False:
         return {"linearizable_from_skew_ns": None} if answer else {"broken_with_skew_ns": low}
     while high - low > 1 and budget.left > 0:

@@ -71,7 +71,8 @@ def _find_violations(
     history: SessionHistory, axioms: tuple[Axiom, ...], most: int
 ) -> tuple[Constraints, list[Callable[[], Violation]], int]:
     """The constraints of some guarantees on the order of writes, the first violations, and the number of all."""
-    sessions, derive = history.sessions, history.execution.derive
+    sessions = history.sessions
+    derive = history.execution.derive
     index = derive(index_of)
     constraints = constraints_of(sessions, index, axioms[0])
     for axiom in axioms[1:]:
@@ -132,7 +133,8 @@ def _overwritten(history: SessionHistory, axioms: tuple[Axiom, ...], facts: dict
 
 def _certificate(history: SessionHistory, axioms: tuple[Axiom, ...], constraints: Constraints) -> dict[str, object]:
     """An order of all writes in which each read returns the last of the writes that it must see."""
-    sessions, names = history.sessions, [axiom.name.lower().replace("_", "-") for axiom in axioms]
+    sessions = history.sessions
+    names = [axiom.name.lower().replace("_", "-") for axiom in axioms]
     if left_out := omission("write-order", len(sessions)):
         return left_out
     before: dict[int, list[int]] = {}

@@ -93,7 +93,8 @@ class Constraints:
         """
         # Each gatherer is placed right after its write, or right before it.
         rank = np.concatenate([3 * place, 3 * place[self.beside] + (-1 if self.ahead else 1)]) + 1
-        start, end = rank[self.start], rank[self.end]
+        start = rank[self.start]
+        end = rank[self.end]
         back = start >= end
         depth = np.bincount(end[back], minlength=3 * len(place) + 2)
         depth -= np.bincount(start[back] + 1, minlength=len(depth) + 1)[: len(depth)]
@@ -145,9 +146,11 @@ def missed(sessions: Sessions, index: SessionKeyIndex, axiom: Axiom) -> Int64:
 def stale_own_reads(sessions: Sessions, index: SessionKeyIndex) -> Int64:
     """Reads that return a write of their own session after that session wrote the key again."""
     own = (sessions.write & ~sessions.open)[index.entry]
-    source, last = sessions.source[index.entry].astype(np.int64), index.previous(own)
+    source = sessions.source[index.entry].astype(np.int64)
+    last = index.previous(own)
     reads = np.flatnonzero((source >= 0) & (last >= 0))
-    written, latest = source[reads], index.entry[last[reads]]
+    written = source[reads]
+    latest = index.entry[last[reads]]
     # The entries of a session ascend in program order.
     stale = (sessions.session[written] == sessions.session[latest]) & (written < latest) & ~sessions.open[written]
     return np.sort(index.entry[reads[stale]])
@@ -155,7 +158,8 @@ def stale_own_reads(sessions: Sessions, index: SessionKeyIndex) -> Int64:
 
 def could_break(sessions: Sessions, index: SessionKeyIndex, axiom: Axiom) -> bool:
     """Whether some session makes the calls that a guarantee is about, so that other results could break it. O(n)."""
-    reads, done = ~sessions.write, sessions.write & ~sessions.open
+    reads = ~sessions.write
+    done = sessions.write & ~sessions.open
     seen = reads & (sessions.source != INITIAL)
     if axiom is Axiom.READ_YOUR_WRITES:
         return bool((reads[index.entry] & (index.previous(done[index.entry]) >= 0)).any())
@@ -240,7 +244,8 @@ def _own_writes(sessions: Sessions, index: SessionKeyIndex) -> Constraints:
     each, but only up to the next own write that the session read. That is enough, because the read of that one orders
     the rest.
     """
-    n, entry = len(sessions), index.entry
+    n = len(sessions)
+    entry = index.entry
     own = (sessions.write & ~sessions.open)[entry]
     source = sessions.source[entry].astype(np.int64)
     last = index.previous(own)
@@ -255,7 +260,8 @@ def _own_writes(sessions: Sessions, index: SessionKeyIndex) -> Constraints:
     of_own = (index.group[written] == index.group[reads]) & own[written] & (written < reads)
     foreign = reads[~of_own]
     parts.append((n + last[foreign], source[foreign], entry[foreign]))
-    reads, written = reads[of_own], written[of_own]
+    reads = reads[of_own]
+    written = written[of_own]
     earlier = last[written] >= 0
     parts.append((n + last[written[earlier]], entry[written[earlier]], entry[reads[earlier]]))
     parts.append(_overwritten_own_writes(entry, own, last, reads, written))
@@ -267,10 +273,12 @@ def _overwritten_own_writes(
 ) -> tuple[Int64, Int64, Int64]:
     """The edges from a session's writes that lie between one of its writes and a later read of that write."""
     latest = order_by(written, reads)
-    reads, written = reads[latest], written[latest]
+    reads = reads[latest]
+    written = written[latest]
     final = np.ones(len(written), np.bool_)
     final[:-1] = written[1:] != written[:-1]
-    reads, written = reads[final], written[final]
+    reads = reads[final]
+    written = written[final]
     until = last[reads]
     # A write of another group lies after the read, so it changes nothing.
     until[:-1] = np.minimum(until[:-1], written[1:])
@@ -294,7 +302,9 @@ def cycles(constraints: Constraints, place: Int32, most: int) -> tuple[int, list
         return 0, []
     tail, head, nodes = _renumber(constraints.start[chosen], constraints.end[chosen], len(place))
     by_tail = order_by(tail)
-    chosen, tail, head = chosen[by_tail], tail[by_tail], head[by_tail]
+    chosen = chosen[by_tail]
+    tail = tail[by_tail]
+    head = head[by_tail]
     component = np.empty(nodes, np.int32)
     kernels("graphs", work=nodes + len(tail)).components(*adjacency(nodes, tail, head), component)
     cyclic = np.flatnonzero(np.bincount(component) > 1)
@@ -317,11 +327,15 @@ def _renumber(start: Int32, end: Int32, entries: int) -> tuple[Int64, Int64, int
 def _short_cycle(tail: Int64, head: Int64) -> Int64:
     """The edges of a short cycle in one strongly connected component, whose edges are sorted by their tail."""
     members, tail = factorize(tail)
-    head, size = np.searchsorted(members, head), len(members)
+    head = np.searchsorted(members, head)
+    size = len(members)
     seeds = range(0, size, max(1, size // (SEEDS if size <= SMALL else 3)))
-    (first, heads), counts = adjacency(size + 1, tail, head), np.ones(len(head), np.bool_)
+    first, heads = adjacency(size + 1, tail, head)
+    counts = np.ones(len(head), np.bool_)
     run = kernels("graphs", work=len(seeds) * len(head))
-    path, length, candidates = np.empty(size + 1, np.int64), np.empty(1, np.int64), []
+    path = np.empty(size + 1, np.int64)
+    length = np.empty(1, np.int64)
+    candidates = []
     for seed in seeds:
         # Edges into the seed go to an extra node instead, which turns a cycle through the seed into a path.
         redirected = np.where(heads == seed, np.int32(size), heads)

@@ -19,7 +19,8 @@ def initial_read(history: SessionHistory, axiom: Axiom, read: int, shown: int) -
 
     read, shown: the entries of the read and of that earlier operation.
     """
-    of, source = history.sessions.operation, int(history.sessions.source[shown])
+    of = history.sessions.operation
+    source = int(history.sessions.source[shown])
     own = axiom is Axiom.READ_YOUR_WRITES
     done = f"written {history.value(of[shown])} itself" if own else f"read {history.value(of[shown])}"
     text = f"{history.did(of[read])}, the initial value, although it had already {done}."
@@ -54,8 +55,10 @@ class WritePair:
 
     def why(self, history: SessionHistory) -> str:
         """Says who saw or made the writes in this order, as in ``c1 read 1 and later 2 from x``."""
-        first, second = history.value(self.start), history.value(self.end)
-        before, place = history.object_name(self.start), history.object_name(self.end)
+        first = history.value(self.start)
+        second = history.value(self.end)
+        before = history.object_name(self.start)
+        place = history.object_name(self.end)
         if self.axiom is Axiom.READ_YOUR_WRITES:
             return f"{history.who(self.read)} wrote {first} and then read {second} from {place}"
         if self.axiom is Axiom.MONOTONIC_READS:
@@ -78,13 +81,18 @@ class WritePair:
 
 def _steps(history: SessionHistory, constraints: Constraints, edges: Int64) -> list[WritePair]:
     """Converts a cycle into steps from write to write, merging the edges through gatherers."""
-    of, n = history.sessions.operation, len(history.sessions)
+    of = history.sessions.operation
+    n = len(history.sessions)
     around = [int(e) for e in edges]
     first = next(i for i, e in enumerate(around) if constraints.start[e] < n)
-    steps, start, read, before = [], -1, -1, -1
+    steps = []
+    start = -1
+    read = -1
+    before = -1
     for e in around[first:] + around[:first]:
         start = int(constraints.start[e]) if constraints.start[e] < n else start
-        read, before = max(read, int(constraints.read[e])), max(before, int(constraints.before[e]))
+        read = max(read, int(constraints.read[e]))
+        before = max(before, int(constraints.before[e]))
         if constraints.end[e] < n:
             index = (start, int(constraints.end[e]), read, before)
             one, other, by, earlier = (int(of[place]) if place >= 0 else -1 for place in index)

@@ -28,7 +28,8 @@ from tracekit.checks.consistency.staleness.measure import Staleness, staleness_o
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Violation
 
-VERSIONS, TIME = "staleness_versions", "staleness_ns"
+VERSIONS = "staleness_versions"
+TIME = "staleness_ns"
 
 QUANTILES = (0.5, 0.9, 0.99, 0.999)
 
@@ -56,7 +57,8 @@ def _why_not(execution: Execution) -> str:
 )
 def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
     """No read lags behind by more than the declared number of versions or length of time."""
-    history, bounds = execution.derive(session_history), execution.trace.run.bounds
+    history = execution.derive(session_history)
+    bounds = execution.trace.run.bounds
     real_time = execution.operations.real_time
     staleness = execution.derive(staleness_of)
     over = _over_bound(staleness, bounds.get(VERSIONS), bounds.get(TIME))
@@ -74,7 +76,8 @@ def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
         partial(_describe_early_read, staleness, entry) for entry in staleness.early[: options.listed].tolist()
     ]
     broken += [partial(_describe_stale_read, staleness, at, bounds) for at in over[: options.listed].tolist()]
-    total, reasons = len(staleness.early) + len(over), _why_time_unknown(staleness, bounds)
+    total = len(staleness.early) + len(over)
+    reasons = _why_time_unknown(staleness, bounds)
     if not total and (coarse := why_no_real_time(execution.operations)):
         reasons = (*reasons, coarse)
     judged = SessionFindings(broken, total, reasons, facts=facts, remark=_remark(staleness), rests_on=rests_on)
@@ -106,7 +109,8 @@ def _why_time_unknown(staleness: Staleness, bounds: Any) -> tuple[Statement, ...
 
 
 def _facts(staleness: Staleness) -> dict[str, Any]:
-    versions, stale = staleness.versions, staleness.stale
+    versions = staleness.versions
+    stale = staleness.stale
     counts = np.bincount(np.minimum(versions, HISTOGRAM_SIZE)).tolist() if len(versions) else []
     by_k = {str(k) if k < HISTOGRAM_SIZE else f"{k} or more": count for k, count in enumerate(counts) if count}
     facts: dict[str, Any] = {
@@ -140,7 +144,8 @@ def _remark(staleness: Staleness) -> str:
     """A summary such as ``2 stale reads (worst lag: 340 ms, 3 versions)``."""
     if not len(staleness.stale):
         return "no stale reads" if staleness.rules_out_stale_reads else ""
-    versions, worst = count(int(staleness.versions.max()), "version"), int(staleness.behind_ns.max())
+    versions = count(int(staleness.versions.max()), "version")
+    worst = int(staleness.behind_ns.max())
     lag = f"{duration(worst)}, {versions}" if worst >= 0 else versions
     return f"{count(len(staleness.stale), 'stale read')} ({'worst lag' if len(staleness.stale) > 1 else 'lag'}: {lag})"
 
@@ -152,10 +157,16 @@ def _describe_early_read(staleness: Staleness, entry: int) -> Violation:
 
 def _describe_stale_read(staleness: Staleness, at: int, bounds: Any) -> Violation:
     """The violation for a read that exceeds a declared bound."""
-    history, of, place = staleness.history, staleness.history.sessions.operation, int(staleness.stale[at])
-    entry, replaced_by = int(staleness.reads[place]), int(staleness.replaced_by[place])
-    read, newer, source = of[entry], of[replaced_by], int(history.sessions.source[entry])
-    versions, behind = int(staleness.versions[place]), int(staleness.behind_ns[at])
+    history = staleness.history
+    of = staleness.history.sessions.operation
+    place = int(staleness.stale[at])
+    entry = int(staleness.reads[place])
+    replaced_by = int(staleness.replaced_by[place])
+    read = of[entry]
+    newer = of[replaced_by]
+    source = int(history.sessions.source[entry])
+    versions = int(staleness.versions[place])
+    behind = int(staleness.behind_ns[at])
     declared = [count(bounds[VERSIONS], "version")] if VERSIONS in bounds else []
     declared += [duration(bounds[TIME])] if TIME in bounds else []
     since = f" at least {duration(behind)} earlier" if behind >= 0 else ""

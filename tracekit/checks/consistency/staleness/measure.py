@@ -122,7 +122,8 @@ class Staleness:
         The lower bound is the largest certain lag and the upper one comes from a greedy order. Exact tests for k = 1
         and k = 2 tighten them. No polynomial algorithm is known for larger k.
         """
-        least, most = 1 + int(self.versions.max(initial=0)), self.most_versions
+        least = 1 + int(self.versions.max(initial=0))
+        most = self.most_versions
         while most is not None and least < most and least <= 2:
             outcome = self._is_atomic(least)
             if outcome == atomicity.UNDECIDED:
@@ -143,7 +144,8 @@ class Staleness:
     def _is_atomic(self, k: int) -> int:
         """Whether the reads of every key are k-atomic. The initial value counts as a write before all others."""
         sessions = self.history.sessions
-        keys, writes = len(sessions.names), np.flatnonzero(sessions.write)
+        keys = len(sessions.names)
+        writes = np.flatnonzero(sessions.write)
         key = np.concatenate([np.arange(keys), sessions.key[writes]])
         start = np.concatenate([np.full(keys, BEGINNING - 1), self.start[writes]])
         done = np.concatenate([np.full(keys, BEGINNING - 1), self.done[writes]])
@@ -151,7 +153,8 @@ class Staleness:
         place = inverse_permutation(order)
         entry = np.full(len(sessions), -1)
         entry[writes] = place[keys:]
-        read_key, begun = sessions.key[self.reads], self.start[self.reads]
+        read_key = sessions.key[self.reads]
+        begun = self.start[self.reads]
         by_start = order_by(read_key, begun)
         written = sessions.source[self.reads][by_start]
         source = np.where(written >= 0, entry[written], place[read_key[by_start]])
@@ -168,16 +171,21 @@ class Staleness:
 def staleness_of(execution: Execution) -> Staleness:
     """Measures the staleness of all reads. Use it through `execution.derive`. O(n log n)."""
     history = execution.derive(session_history)
-    sessions, operations = history.sessions, history.operations
-    start, end = operations.start[sessions.operation], operations.end[sessions.operation]
+    sessions = history.sessions
+    operations = history.operations
+    start = operations.start[sessions.operation]
+    end = operations.end[sessions.operation]
     bound = operations.real_time.skew_ns
-    source, skew, group = sessions.source.astype(np.int64), bound or 0, sessions.key
+    source = sessions.source.astype(np.int64)
+    skew = bound or 0
+    group = sessions.key
     reads = np.flatnonzero(source >= INITIAL)
     if bound is None:
         reads = reads[(source[reads] == INITIAL) | (sessions.session[source[reads]] == sessions.session[reads])]
         group = factorize(sessions.key.astype(np.int64) * sessions.count + sessions.session)[1].astype(np.int32)
     too_early = (source[reads] >= 0) & (_later(end[reads], skew) < start[source[reads]])
-    early, reads = reads[too_early], reads[~too_early]
+    early = reads[too_early]
+    reads = reads[~too_early]
     done, done_by = _done(source, sessions.write, end, reads)
     versions, replaced_by = _behind(history, group, reads, start, done, skew)
     return Staleness(history, reads, versions, replaced_by, done_by, start, end, done, early, _clock(execution), bound)
@@ -212,11 +220,13 @@ def _behind(
     """
     sessions = history.sessions
     writes = np.flatnonzero(sessions.write)
-    versions, replaced_by = np.zeros(len(reads), np.int64), np.full(len(reads), -1)
+    versions = np.zeros(len(reads), np.int64)
+    replaced_by = np.full(len(reads), -1)
     if not len(writes) or not len(reads):
         return versions, replaced_by
     order = writes[order_by(group[writes], start[writes])]
-    key, source = group[order], sessions.source[reads].astype(np.int64)
+    key = group[order]
+    source = sessions.source[reads].astype(np.int64)
     # Times are compared with the skew as a margin, and NEVER stays later than all of them.
     read_done = np.where(source >= 0, done[source], -(2**63))
     first = _after(key, start[order], group[reads], _later(read_done, skew))

@@ -20,8 +20,13 @@ from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
 
 MEMBERS_CHANGE = occurs(("raft.entry_configurations",), "raft.change_configuration")
-TERM, ROLE, VOTE, COMMIT, LOG = "raft.term", "raft.role", "raft.vote", "raft.commit", "raft.log_from"
-ENTRIES, DIGESTS = (LOG, "raft.entry_terms"), "raft.entry_digests"
+TERM = "raft.term"
+ROLE = "raft.role"
+VOTE = "raft.vote"
+COMMIT = "raft.commit"
+LOG = "raft.log_from"
+ENTRIES = (LOG, "raft.entry_terms")
+DIGESTS = "raft.entry_digests"
 ELECTION_RULES = ("raft.election-safety", "raft.one-vote-per-term", "raft.term-monotonic")
 """The rules that terms, roles and votes are enough to decide."""
 ACROSS_WIPES = ("raft.election-safety", "raft.one-vote-per-term", "raft.state-machine-safety")
@@ -37,7 +42,8 @@ def raft_rule(name: str, unit: str, *needs: str, **more: Any) -> Callable[[Calla
     Its view may hold several groups, so it must follow `tracekit.checks.rules.sections`. It describes only one.
     A rule that judges leaders in their terms lists the role in `reads`.
     """
-    needs_logs, has_events = LOG in needs or COMMIT in needs, more.pop("applies", occurs(STATE, "raft."))
+    needs_logs = LOG in needs or COMMIT in needs
+    has_events = more.pop("applies", occurs(STATE, "raft."))
 
     def applies(execution: Execution) -> bool:
         trace = execution.trace

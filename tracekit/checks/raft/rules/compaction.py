@@ -28,11 +28,9 @@ from tracekit.results import Violation
 def snapshot_safety(raft: Raft) -> Finding:
     """7: a snapshot replaces committed entries; Figure 13, receiver rules 6 to 8."""
     snapshots = raft.snapshots
-    claims, covered, progress = (
-        last_entries(raft.logs, snapshots),
-        committed_before(raft.logs, snapshots),
-        progress_beyond(raft, snapshots),
-    )
+    claims = last_entries(raft.logs, snapshots)
+    covered = committed_before(raft.logs, snapshots)
+    progress = progress_beyond(raft, snapshots)
 
     def disputed(facts: Any, column: str) -> Any:
         """Which snapshots disagree in this column with another fact about the same index."""
@@ -49,29 +47,33 @@ def snapshot_safety(raft: Raft) -> Finding:
 
     def describe(case: int) -> Violation:
         anomaly = next(name for name, which in kinds.items() if which[case])
-        position, index, term, taken = (
-            int(snapshots.at[case]),
-            snapshots.index[case],
-            snapshots.term[case],
-            snapshots.taken[case],
-        )
-        name, what = raft.name(position), f"a snapshot up to entry {index}" + (f" of term {term}" if term >= 0 else "")
-        at, shows, why = -1, "", f"but no process that it had heard from knew entry {index} to be committed"
+        position = int(snapshots.at[case])
+        index = snapshots.index[case]
+        term = snapshots.term[case]
+        taken = snapshots.taken[case]
+        name = raft.name(position)
+        what = f"a snapshot up to entry {index}" + (f" of term {term}" if term >= 0 else "")
+        at = -1
+        shows = ""
+        why = f"but no process that it had heard from knew entry {index} to be committed"
         if anomaly == "snapshot-goes-back":
-            at, reached = int(progress.at[case]), progress.reached[case]
+            at = int(progress.at[case])
+            reached = progress.reached[case]
             shows = f"applies entry {reached}" if progress.applied[case] else f"commits up to {raft.commit[at]}"
             why = f"although it had already {'applied' if progress.applied[case] else 'committed'} entry {reached}"
         elif anomaly == "snapshot-of-uncommitted" and taken:
             why = f"but knew only entries up to {max(int(raft.known_commit[position]), 0)} to be committed"
         elif anomaly == "snapshot-contradicts-log":
             other = np.flatnonzero((claims.index == index) & (claims.term >= 0) & (claims.term != term))[0]
-            at, shows = int(claims.at[other]), f"has entry {index} of term {claims.term[other]}"
+            at = int(claims.at[other])
+            shows = f"has entry {index} of term {claims.term[other]}"
             why = f"but {raft.name(at)} {shows}"
         elif anomaly == "snapshots-differ":
             other = np.flatnonzero(
                 (snapshots.index == index) & (snapshots.state >= 0) & (snapshots.state != snapshots.state[case])
             )[0]
-            at, shows = int(snapshots.at[other]), f"has a different state after entry {index}"
+            at = int(snapshots.at[other])
+            shows = f"has a different state after entry {index}"
             why = f"but {raft.name(at)} {shows}"
         return raft.violation(
             anomaly, f"{name} {'took' if taken else 'installed'} {what}, {why}.",

@@ -32,7 +32,8 @@ def term_monotonic(raft: Raft) -> Finding:
     fell = np.flatnonzero((term >= 0) & (term < old)).tolist()
 
     def describe(at: int) -> Violation:
-        name, again = raft.name(at), bool(raft.restart[at])
+        name = raft.name(at)
+        again = bool(raft.restart[at])
         return raft.violation(
             "term-decreased",
             f"{name} went back from term {old[at]} to term {term[at]}{' at its restart' if again else ''}. "
@@ -56,7 +57,8 @@ def election_safety(raft: Raft) -> Finding:
         return f"leads term {term}" if is_own else f"knows {raft.names[leader]} as leader of term {term}"
 
     def describe(leaders: Leaders) -> Violation:
-        names, term = [raft.names[leader] for leader in leaders.process], leaders.term[0]
+        names = [raft.names[leader] for leader in leaders.process]
+        term = leaders.term[0]
         if len(raft.time_rank):  # The last one to be elected broke the rule.
             leaders = leaders[order_by(raft.time_rank[leaders.at])]
         return raft.violation(
@@ -83,7 +85,8 @@ def election_safety(raft: Raft) -> Finding:
 @raft_rule("raft.one-vote-per-term", "vote", VOTE, method="votes by voter and term", reads=())
 def one_vote_per_term(raft: Raft) -> Finding:
     """5.2: each server votes for at most one candidate in a given term. A candidate votes for itself."""
-    (own, unclear), received = raft.own_votes, raft.received_votes
+    own, unclear = raft.own_votes
+    received = raft.received_votes
     votes = raft.votes + own + received
 
     def voted(at: int, voter: str, candidate: str, term: int) -> str:
@@ -98,7 +101,9 @@ def one_vote_per_term(raft: Raft) -> Finding:
     def describe(votes: Votes) -> Violation:
         votes = votes.by("at")
         first, second = votes.at[:2]
-        term, name, candidates = votes.term[0], raft.names[votes.voter[0]], [raft.names[c] for c in votes.candidate]
+        term = votes.term[0]
+        name = raft.names[votes.voter[0]]
+        candidates = [raft.names[c] for c in votes.candidate]
         restarts = first + 1 + np.flatnonzero(raft.restart[first + 1 : second + 1])
         restarts = restarts[raft.process[restarts] == votes.voter[0]]
         forgot = f" It restarted in between ({raft.event(restarts[0])}) and forgot its vote." if len(restarts) else ""
@@ -137,9 +142,12 @@ def leader_quorum(raft: Raft) -> Finding:
     voted[np.flatnonzero(alone), won.process[alone]] = YES
 
     def describe(case: int) -> Violation:
-        at, term, group = won.at[case], won.term[case], raft.voters.at(won.at[case])
+        at = won.at[case]
+        term = won.term[case]
+        group = raft.voters.at(won.at[case])
         voters = [v for v in group.members if voted[case, v] == YES]
-        name, names = raft.name(at), [raft.names[v] for v in voters]
+        name = raft.name(at)
+        names = [raft.names[v] for v in voters]
         elected = f"with votes only from {listed(names)}" if names else "without any votes"
         given = (raft.votes.term == term) & (raft.votes.candidate == won.process[case])
         given &= isin(raft.votes.voter, voters) & (raft.votes.at != at)

@@ -52,9 +52,13 @@ UNSAFE_CHANGES = {
 )  # fmt: skip
 def configuration_change(raft: Raft) -> Finding:
     """6: the old and the new majority must not decide independently. Thesis 4.1: one change at a time."""
-    voters, logs, changes = raft.voters, raft.logs, raft.voters.appended
-    node, commit = voters.before(changes.entry), raft.known_commit[changes.at]
-    old, last = voters.of(node, raft.process[changes.at]), logs.index_of(node)
+    voters = raft.voters
+    logs = raft.logs
+    changes = raft.voters.appended
+    node = voters.before(changes.entry)
+    commit = raft.known_commit[changes.at]
+    old = voters.of(node, raft.process[changes.at])
+    last = logs.index_of(node)
     silent = ~raft.records_commits[changes.at] | (commit < 0)
     alone = unless(silent & (last != 0), answer((last == 0) | (last <= commit), last >= 0))
     own = equal(logs.term_of(logs.entries(changes.at, commit)), raft.term[changes.at])
@@ -66,8 +70,12 @@ def configuration_change(raft: Raft) -> Finding:
     overlap = answer(step != Change.APART, (step != Change.UNKNOWN) & logs.sure[changes.at])
 
     def describe(case: int) -> Violation:
-        at, index, before = int(changes.at[case]), changes.index[case], voters.text(old[case])
-        name, term, new = raft.name(at), raft.term[at], voters.text(changes.new[case])
+        at = int(changes.at[case])
+        index = changes.index[case]
+        before = voters.text(old[case])
+        name = raft.name(at)
+        term = raft.term[at]
+        new = voters.text(changes.new[case])
         anomaly, why = list(UNSAFE_CHANGES.items())[(alone[case], overlap[case], NO).index(NO)]
         return raft.violation(
             anomaly,
@@ -103,7 +111,8 @@ def _classify_change(old: Configuration, new: Configuration) -> Change:
 )  # fmt: skip
 def configuration_in_use(raft: Raft) -> Finding:
     """6: a server always uses the latest configuration in its log, regardless of whether the entry is committed."""
-    voters, late = raft.voters, raft.voters.late
+    voters = raft.voters
+    late = raft.voters.late
     if voters.reason or not voters.are_logged:
         return Finding(0, reasons=(voters.reason,) if voters.reason else ())
     won = raft.leaders.at[raft.leaders.won]
@@ -115,9 +124,12 @@ def configuration_in_use(raft: Raft) -> Finding:
 
     def describe(case: int) -> Violation:
         at = int(decisions.at[case])
-        name, term, node = raft.name(at), raft.term[at], int(voters.in_log(np.array([at - 1]))[0])
+        name = raft.name(at)
+        term = raft.term[at]
+        node = int(voters.in_log(np.array([at - 1]))[0])
         wanted = voters.text(voters.of(np.array([node]), raft.process[[at]])[0])
-        used, index = voters.text(voters.used[at - 1]), int(raft.logs.index_of(np.array([max(node, 0)]))[0])
+        used = voters.text(voters.used[at - 1])
+        index = int(raft.logs.index_of(np.array([max(node, 0)]))[0])
         did = f"won the election of term {term}" if at in won else f"committed up to entry {raft.commit[at]}"
         but = (
             f"the latest configuration in its log is {wanted} (entry {index}). A server must use its latest "

@@ -41,14 +41,18 @@ from tracekit.results import Violation
 )  # fmt: skip
 def leader_append_only(raft: Raft) -> Finding:
     """5.3: a leader never overwrites or deletes entries in its log; it only appends new entries."""
-    logs, changes = raft.logs, raft.logs.changes[raft.logs.still_leads[raft.logs.changes.at]]
+    logs = raft.logs
+    changes = raft.logs.changes[raft.logs.still_leads[raft.logs.changes.at]]
     rewrites = changes[changes.replaced > 0]
     # Only the leader itself can have written, and removed, entries of its own term.
     own = logs.term_of(logs.entries(rewrites.at - 1, rewrites.replaced)) == raft.term[rewrites.at]
 
     def describe(case: int) -> Violation:
-        at, index = int(rewrites.at[case]), int(rewrites.replaced[case])
-        name, term, (old, what, new) = raft.name(at), raft.term[at], logs.rewritten(at, index)
+        at = int(rewrites.at[case])
+        index = int(rewrites.replaced[case])
+        name = raft.name(at)
+        term = raft.term[at]
+        old, what, new = logs.rewritten(at, index)
         return raft.violation(
             "leader-rewrote-log",
             f"{name} {f'replaced {what} in' if new else f'removed {what} from'} its own log while it led term {term}. "
@@ -84,7 +88,8 @@ def leader_append_only(raft: Raft) -> Finding:
 def truncate_on_conflict(raft: Raft) -> Finding:
     """Figure 2, AppendEntries, receiver 3: if an existing entry conflicts with a new one (same index but different
     terms), delete the existing entry and all that follow it."""
-    logs, at = raft.logs, raft.logs.changes.at
+    logs = raft.logs
+    at = raft.logs.changes.at
     by_snapshot = raft.numbers("raft.snapshot_index")[at] >= 1  # Figure 13
     changes = logs.changes[~logs.still_leads[at] & ~raft.restart[at] & ~by_snapshot & ~raft.flags("raft.rollback")[at]]
     removals = changes[changes.replaced > 0]
@@ -94,8 +99,10 @@ def truncate_on_conflict(raft: Raft) -> Finding:
     same = (removals.replaced == 1) | ((before[0] == before[1]) & (before[0] >= 0))
 
     def describe(case: int) -> Violation:
-        at, index = int(removals.at[case]), int(removals.replaced[case])
-        name, (old, what, _) = raft.name(at), logs.rewritten(at, index)
+        at = int(removals.at[case])
+        index = int(removals.replaced[case])
+        name = raft.name(at)
+        old, what, _ = logs.rewritten(at, index)
         others = int(logs.last_index[at - 1]) - index
         removed = f"{what} and {count(others, 'more entry')}" if others > 0 else what
         return raft.violation(
@@ -117,13 +124,17 @@ def truncate_on_conflict(raft: Raft) -> Finding:
 def log_matching(raft: Raft) -> Finding:
     """5.3: if two entries in different logs have the same index and term, then they store the same command, and the
     logs are identical in all preceding entries."""
-    entries, same_entry = raft.logs.all, ["group", "index", "term"]
+    entries = raft.logs.all
+    same_entry = ["group", "index", "term"]
 
     def describe(alike: Entries) -> Violation:
         which, pair = first_difference(alike, "command", "previous_term")
         pair = raft.in_file_order(pair)
-        index, term, names = pair.index[0], pair.term[0], [raft.name(at) for at in pair.at]
-        how, words = "different commands in", [f"command {raft.logs.digest(entry)}" for entry in pair.entry]
+        index = pair.index[0]
+        term = pair.term[0]
+        names = [raft.name(at) for at in pair.at]
+        how = "different commands in"
+        words = [f"command {raft.logs.digest(entry)}" for entry in pair.entry]
         if which == "previous_term":
             how = "different entries before"
             words = [f"after an entry of term {term}" if term else "as the first entry" for term in pair.previous_term]
@@ -154,13 +165,15 @@ def log_matching(raft: Raft) -> Finding:
 @raft_rule("raft.commit-index-monotonic", "commit", COMMIT, method="recorded commit indexes in program order", reads=())
 def commit_index_monotonic(raft: Raft) -> Finding:
     """Figure 2: commitIndex increases monotonically; it is volatile."""
-    old, new = raft.before(raft.commit), raft.commit
+    old = raft.before(raft.commit)
+    new = raft.commit
     judged = (old >= 0) & (new >= 0) & ~raft.restart
     falls = Facts(np.flatnonzero(judged & (new < old)))
 
     def describe(case: int) -> Violation:
         at = falls.at[case]
-        name, what = raft.name(at), f"{raft.text(at)}: commit index {new[at]}"
+        name = raft.name(at)
+        what = f"{raft.text(at)}: commit index {new[at]}"
         return raft.violation(
             "commit-index-decreased",
             f"{name}'s commit index fell from {old[at]} to {new[at]}. "
@@ -191,18 +204,23 @@ def commit_index_monotonic(raft: Raft) -> Finding:
 )  # fmt: skip
 def commit_stability(raft: Raft) -> Finding:
     """5.3: committed entries are durable."""
-    logs, changes = raft.logs, raft.logs.changes
+    logs = raft.logs
+    changes = raft.logs.changes
     known = raft.before(raft.running_max(raft.commit))[changes.at]
     if logs.lag:  # Use what was known before the previous change.
         process = raft.process[changes.at]
         known = np.where(process == np.roll(process, 1), np.roll(known, 1), -1)
         known[:1] = -1
     broken = (changes.replaced > 0) & (changes.replaced <= known)
-    losses, committed = changes[broken], known[broken]
+    losses = changes[broken]
+    committed = known[broken]
 
     def describe(case: int) -> Violation:
-        at, index = int(losses.at[case]), int(losses.replaced[case])
-        name, begin, (_, what, new) = raft.name(at), raft.begin[at], logs.rewritten(at, index)
+        at = int(losses.at[case])
+        index = int(losses.replaced[case])
+        name = raft.name(at)
+        begin = raft.begin[at]
+        _, what, new = logs.rewritten(at, index)
         knew = begin + np.flatnonzero(raft.commit[begin:at] >= index)[0]
         return raft.violation(
             "committed-entry-lost",
@@ -228,8 +246,13 @@ def commit_quorum(raft: Raft) -> Finding:
     stored = _find_replicas(raft, past)
 
     def describe(case: int) -> Violation:
-        at, index, entry = int(commits.at[case]), commits.index[case], int(commits.entry[case])
-        group, what, name, term = raft.voters.at(at), raft.logs.text(entry), raft.name(at), raft.term[at]
+        at = int(commits.at[case])
+        index = commits.index[case]
+        entry = int(commits.entry[case])
+        group = raft.voters.at(at)
+        what = raft.logs.text(entry)
+        name = raft.name(at)
+        term = raft.term[at]
         names = [raft.names[v] for v in group.members if stored[case, v] == YES]
         events = np.array(raft.logs.stored(entry))
         return raft.violation(

@@ -30,23 +30,26 @@ from tracekit.results import Violation
 def vote_up_to_date(raft: Raft) -> Finding:
     """5.4.1: the voter denies its vote if its own log is more up-to-date than that of the candidate."""
     votes = raft.votes[(raft.votes.candidate != raft.votes.voter) & raft.votes.cast].by("term")
-    logs, candidacy = raft.logs, candidacies(raft.logs, votes)
+    logs = raft.logs
+    candidacy = candidacies(raft.logs, votes)
     granted = candidacy.asked & (candidacy.at == votes.at)
     # Granting a request does not change the log. Any other event changes it only after the vote.
     own = votes.at - 1 + (granted & ~raft.present(LOG)[votes.at] & (np.minimum(*logs.ends)[votes.at] >= 0))
-    term, index = logs.last_term[own], logs.last_index[own]
+    term = logs.last_term[own]
+    index = logs.last_index[own]
     steady = (term == logs.last_term[votes.at]) & (index == logs.last_index[votes.at]) & (term < votes.term)
     known = (np.minimum.reduce([term, index, candidacy.last_term, candidacy.last_index]) >= 0) & logs.ends_there[own]
     behind = (candidacy.last_term < term) | ((candidacy.last_term == term) & (candidacy.last_index < index))
 
     def describe(case: int) -> Violation:
-        at, of, shown = votes.at[case], votes.term[case], candidacy.at[case]
-        mine, theirs = (
-            (int(index[case]), int(term[case])),
-            (int(candidacy.last_index[case]), int(candidacy.last_term[case])),
-        )
+        at = votes.at[case]
+        of = votes.term[case]
+        shown = candidacy.at[case]
+        mine = (int(index[case]), int(term[case]))
+        theirs = (int(candidacy.last_index[case]), int(candidacy.last_term[case]))
         ends = "ends with entry {} of term {}".format
-        voter, candidate = raft.name(at), raft.names[votes.candidate[case]]
+        voter = raft.name(at)
+        candidate = raft.names[votes.candidate[case]]
         last = raft.since(logs.last_index, own[case])
         return raft.violation(
             "vote-for-stale-candidate",
@@ -76,13 +79,12 @@ def commit_current_term(raft: Raft) -> Finding:
     old = raft.logs.term_of(commits.entry)
 
     def describe(case: int) -> Violation:
-        at, entry, index, term = (
-            int(commits.at[case]),
-            int(commits.entry[case]),
-            commits.index[case],
-            commits.term[case],
-        )
-        name, what = raft.name(at), f"entry {index} of term {old[case]}"
+        at = int(commits.at[case])
+        entry = int(commits.entry[case])
+        index = commits.index[case]
+        term = commits.term[case]
+        name = raft.name(at)
+        what = f"entry {index} of term {old[case]}"
         stored = np.array(raft.logs.stored(entry))
         stored = stored[raft.logs.past.includes(stored, at)]
         created = (raft.term[stored] == old[case]) & raft.leads[stored]
@@ -116,7 +118,8 @@ def commit_current_term(raft: Raft) -> Finding:
 )  # fmt: skip
 def leader_completeness(raft: Raft) -> Finding:
     """5.4: if an entry is committed in a term, it is present in the logs of the leaders of all higher terms."""
-    logs, leaders = raft.logs, raft.leaders.by("group", "term")
+    logs = raft.logs
+    leaders = raft.leaders.by("group", "term")
     known = logs.committed[raft.term[logs.committed.at] >= 0].by("group", "term")
     if not raft.sections.agree(raft.sections.having(known.at) & raft.sections.having(leaders.at)):
         roles = (
@@ -127,10 +130,14 @@ def leader_completeness(raft: Raft) -> Finding:
 
     def describe(case: int) -> Violation:
         at, term, index = (int(column[case]) for column in (leaders.at, leaders.term, lacks))
-        entry, name, own = logs.ancestor(head[case], index), raft.name(at), int(logs.entries(at, index)[0])
+        entry = logs.ancestor(head[case], index)
+        name = raft.name(at)
+        own = int(logs.entries(at, index)[0])
         has = np.flatnonzero((known.term < term) & (logs.index_of(known.entry) >= index))
         first = next(fact for fact in has if logs.ancestor(known.entry[fact], index) == entry)
-        knew, before, what = known.at[first], known.term[first], logs.text(entry)
+        knew = known.at[first]
+        before = known.term[first]
+        what = logs.text(entry)
         instead = f"; it has {logs.text(own)} instead" if own >= 0 else ""
         return raft.violation(
             "committed-entry-missing",
@@ -170,7 +177,9 @@ def state_machine_safety(raft: Raft) -> Finding:
 
     def describe(alike: Applied) -> Violation:
         which, pair = first_difference(alike, "term", "command")
-        index, names, column = pair.index[0], [raft.name(at) for at in pair.at], "raft.apply_digest"
+        index = pair.index[0]
+        names = [raft.name(at) for at in pair.at]
+        column = "raft.apply_digest"
         if which == "term":
             texts = [f"of term {term}" for term in pair.term]
         else:

@@ -27,7 +27,8 @@ from tracekit.history.operations import client_rows
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import MAY_BE_TORN, Trace, having
 
-APPLIED, SNAPSHOT = "raft.apply_index", "raft.snapshot_index"
+APPLIED = "raft.apply_index"
+SNAPSHOT = "raft.snapshot_index"
 FOR_WITNESSES = {"name", "source", "line", "time_ns", "true_time_ns", MAY_BE_TORN}
 
 
@@ -111,7 +112,8 @@ def _without_heartbeats(piece: Trace) -> Bool:
 
 def _records_changes_at_receipts(sample: Execution) -> bool:
     """Whether every server has a whole log that shows entries at their arrival. Other messages then add nothing."""
-    trace, raft = sample.trace, sample.derive(Raft)
+    trace = sample.trace
+    raft = sample.derive(Raft)
     receives = trace.named(CARRY_ENTRIES[0]) & trace.is_kind(Kind.RECEIVE)
     changes = receives & having(trace, "raft.log_from")
     is_whole = trace.complete and bool(raft.among(raft.gaps.declared_whole)[raft.members].all())

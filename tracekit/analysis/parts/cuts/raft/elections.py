@@ -13,8 +13,9 @@ from tracekit.checks.raft.state import CANDIDATE, Leaders
 from tracekit.checks.raft.votes import REQUEST, RESPONSE, votes_in_responses
 from tracekit.trace.schema import Kind
 
-MIN_TERMS, EVENTS_PER_TERM = 4, 500
-"""How many terms are kept: at least a few, and one for every so many events of the horizon."""
+# How many terms are kept: at least a few, and one for every so many events of the horizon.
+MIN_TERMS = 4
+EVENTS_PER_TERM = 500
 
 
 def hand_on_elections(handover: Handover) -> None:
@@ -35,8 +36,10 @@ def _terms(handover: Handover) -> int:
 
 def _floors(handover: Handover, who: Int64, term: Int64, at: Int64) -> Int64:
     """Shape (names,): the term below which earlier windows may have dropped such facts about each process."""
-    who, term = who[~handover.new[at]], term[~handover.new[at]]
-    floors, lowest = np.full(len(handover.raft.names), -1), rank_from_top(term, who) == _terms(handover) - 1
+    who = who[~handover.new[at]]
+    term = term[~handover.new[at]]
+    floors = np.full(len(handover.raft.names), -1)
+    lowest = rank_from_top(term, who) == _terms(handover) - 1
     floors[who[lowest]] = term[lowest]
     return floors
 
@@ -47,14 +50,16 @@ def leaders_known_from(handover: Handover, leaders: Leaders) -> int:
 
 
 def _hand_on_leaders(handover: Handover) -> None:
-    raft, known = handover.raft, known_leaders(handover.raft)
+    raft = handover.raft
+    known = known_leaders(handover.raft)
     handover.doubt_forgotten(forgotten.LEADER, known.at[known.term < leaders_known_from(handover, known)])
     for leaders in (known, raft.leaders):
         at = leaders.at[rank_from_top(leaders.term) < _terms(handover)]
         handover.keep(at, (at - 1)[~raft.first[at]])
     if "raft.leader" in raft.trace:
         # A name counts where it is new, so it must neither seem new where it was not, nor seem old where it was new.
-        stated, leader = raft.present("raft.leader"), raft.texts("raft.leader")
+        stated = raft.present("raft.leader")
+        leader = raft.texts("raft.leader")
         renames = stated & handover.changes(raft.carry_forward(leader, stated))
         handover.keep(last_of_each(renames, leader), last_of_each(raft.present("raft.vote"), raft.vote))
         handover.keep_context(renames)
@@ -71,7 +76,8 @@ def _hand_on_votes(handover: Handover) -> None:
         raft.term >= 0
     )
     states = np.flatnonzero(first_of_each(changes, raft.process, raft.term, raft.role, raft.vote))
-    at, who = np.append(votes.at, states), np.append(votes.voter, raft.process[states])
+    at = np.append(votes.at, states)
+    who = np.append(votes.voter, raft.process[states])
     term = np.append(votes.term, raft.term[states])
     handover.keep(at[rank_from_top(term, who) < _terms(handover)])
     is_vote = np.append(votes.at >= 0, raft.campaigns[states])
@@ -87,8 +93,10 @@ def _hand_on_votes(handover: Handover) -> None:
 
 def _hand_on_campaigns(handover: Handover) -> None:
     """Keeps the votes that may still elect someone, and the requests that may still get one."""
-    raft, term = handover.raft, handover.raft.numbers("raft.message_term")
-    reached, won = handover.highest(raft.term), raft.leaders[raft.leaders.won]
+    raft = handover.raft
+    term = handover.raft.numbers("raft.message_term")
+    reached = handover.highest(raft.term)
+    won = raft.leaders[raft.leaders.won]
     votes = raft.votes + votes_in_responses(raft, Kind.RECEIVE).first("voter", "term", "candidate")
     is_open = (votes.term >= reached[votes.candidate]) & (reached[votes.candidate] >= 0)
     handover.keep_with_future(votes.at[is_open])

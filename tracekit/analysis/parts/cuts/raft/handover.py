@@ -31,10 +31,12 @@ class Handover:
     """
 
     def __init__(self, window: Window) -> None:
-        self.window, self.raft = window, window.execution.derive(Raft)
+        self.window = window
+        self.raft = window.execution.derive(Raft)
         self.new = window.new[self.raft.rows]
         self.last = np.flatnonzero(np.roll(self.raft.first, -1))
-        self.positions, sent = self.raft.positions, window.execution.messages.send_of[self.raft.rows]
+        self.positions = self.raft.positions
+        sent = window.execution.messages.send_of[self.raft.rows]
         self.send_of = np.where(sent >= 0, self.positions[sent], -1)
         self.kept, self.known_by = np.zeros((2, len(self.new)), np.bool_)
         self.blank: dict[str, Bool] = {}
@@ -76,7 +78,8 @@ class Handover:
 
     def latest(self, events: Bool, at: Int64 | None = None) -> Int64:
         """The last of `events` in the process of each of `at`, up to that position. By default, up to its end."""
-        at, among = self.last if at is None else at, np.flatnonzero(events)
+        at = self.last if at is None else at
+        among = np.flatnonzero(events)
         found = np.append(among, -1)[np.searchsorted(among, at, side="right") - 1]
         latest: Int64 = found[(found >= 0) & (self.raft.process[found] == self.raft.process[at])]
         return latest
@@ -141,7 +144,8 @@ class Handover:
 def rank_from_top(values: Int64, *groups: Int64) -> Int64:
     """For each value, how many distinct higher ones its group has. O(n log n)."""
     group = combine_codes(*groups) if groups else np.zeros(len(values), np.int64)
-    order, rank = order_by(group, values)[::-1], np.empty(len(values), np.int64)
+    order = order_by(group, values)[::-1]
+    rank = np.empty(len(values), np.int64)
     begins = np.diff(group[order], prepend=-1) != 0
     distinct = np.cumsum(begins | (np.diff(values[order], prepend=-1) != 0))
     rank[order] = distinct - np.maximum.accumulate(np.where(begins, distinct, 0))

@@ -20,8 +20,9 @@ from tracekit.checks.raft.state import CARRY_ENTRIES
 from tracekit.kernels.raft import LOG_FROM, ROOT, SNAPSHOT
 from tracekit.trace.schema import Kind
 
-MIN_ENTRIES, EVENTS_PER_ENTRY = 100, 10
-"""How many committed entries are kept: at least this many, and one for every so many events of the horizon."""
+# How many committed entries are kept: at least this many, and one for every so many events of the horizon.
+MIN_ENTRIES = 100
+EVENTS_PER_ENTRY = 10
 MAX_UNCOMMITTED = 1000
 """Entries this far from the end of the longest log are treated as old, whether they are committed or not."""
 MAX_SINCE_CONFIGURATION = 4
@@ -59,21 +60,28 @@ class LogEnds:
     """
 
     def __init__(self, handover: Handover) -> None:
-        self.handover, self.raft, self.logs = handover, handover.raft, handover.raft.logs
+        self.handover = handover
+        self.raft = handover.raft
+        self.logs = handover.raft.logs
         self.entries = max(MIN_ENTRIES, handover.window.horizon // EVENTS_PER_ENTRY)
         self.end = self.logs.index_of(self.logs.log)
         self.moves = self.logs.changed & (handover.changes(self.logs.log) | handover.changes(self.logs.floor))
         self.moves[self.raft.snapshots.at] = True
-        progress, old = np.maximum(self.raft.commit, self.end - MAX_UNCOMMITTED), ~handover.new
-        self.top, self.old_top = int(progress.max(initial=0)), int(progress[old].max(initial=0))
+        progress = np.maximum(self.raft.commit, self.end - MAX_UNCOMMITTED)
+        old = ~handover.new
+        self.top = int(progress.max(initial=0))
+        self.old_top = int(progress[old].max(initial=0))
         self.forgotten = self.old_top - self.entries
 
     # What to keep
 
     def keep_tails(self) -> None:
         """Keeps every change of each log from some entry on, and the state that goes with them."""
-        handover, raft, logs = self.handover, self.raft, self.logs
-        base, starts = self._bases(), np.full(len(raft.names), len(self.end))
+        handover = self.handover
+        raft = self.raft
+        logs = self.logs
+        base = self._bases()
+        starts = np.full(len(raft.names), len(self.end))
         beyond = np.flatnonzero(self.end > base[raft.process].astype(self.end.dtype))[::-1]
         starts[raft.process[beyond]] = beyond
         starts[base < 0] = 0
@@ -103,7 +111,8 @@ class LogEnds:
 
     def _bases(self) -> Int64:
         """Shape (names,): the last entry of each log that is forgotten; -1 to keep the log from its beginning."""
-        handover, raft = self.handover, self.raft
+        handover = self.handover
+        raft = self.raft
         end = np.full(len(raft.names), -1)
         end[raft.process[handover.last]] = self.end[handover.last]
         own = np.clip(handover.highest(raft.commit), end - self.entries, end) - RECOMMITTED
@@ -115,7 +124,8 @@ class LogEnds:
 
     def _before_configuration(self, base: int) -> int:
         """Lowers a base to below the configuration that is in force there. Only an unbroken log shows which that is."""
-        logs, limit = self.logs, MAX_SINCE_CONFIGURATION * self.entries
+        logs = self.logs
+        limit = MAX_SINCE_CONFIGURATION * self.entries
         if base <= 0:
             return base
         entries = logs.entries(self.handover.last, base)
@@ -125,7 +135,8 @@ class LogEnds:
 
     def _between_changes(self, base: int) -> int:
         """Lowers a base a little, so that no event writes both that entry and the next."""
-        start, end = self.logs.spans[:, LOG_FROM], self.end[self.logs.changes.at]
+        start = self.logs.spans[:, LOG_FROM]
+        end = self.end[self.logs.changes.at]
         low = base - self.entries
         spans = (start >= 1) & (start <= base) & (end > np.maximum(start, low))
         covered = np.zeros(self.entries + 2, np.int64)
@@ -136,7 +147,8 @@ class LogEnds:
 
     def _keep_lag(self, base: Int64, starts: Int64) -> Int64:
         """Keeps the sign that logs are recorded late. Returns its events, or moves the start of a tail back to them."""
-        handover, ahead = self.handover, np.flatnonzero(self.logs.ahead)
+        handover = self.handover
+        ahead = np.flatnonzero(self.logs.ahead)
         if len(ahead) and handover.new[ahead].all():
             handover.retract(DEPEND_ON_LAG)
         at = ahead[-1:] if not (ahead >= starts[self.raft.process[ahead]]).any() else ahead[:0]
@@ -148,8 +160,11 @@ class LogEnds:
 
     def keep_commits(self) -> None:
         """Keeps what is committed, and who has heard of the entries that a leader may still commit."""
-        handover, raft, low = self.handover, self.raft, self.top - RECOMMITTED
-        commits, index = handover.changes(raft.commit), raft.numbers("raft.message_index")
+        handover = self.handover
+        raft = self.raft
+        low = self.top - RECOMMITTED
+        commits = handover.changes(raft.commit)
+        index = raft.numbers("raft.message_index")
         handover.keep_with_future(
             self.moves & (np.maximum(self.end, raft.before(self.end)) > low), handover.latest(self.moves),
             commits & handover.kept & (raft.commit > low),
@@ -163,7 +178,9 @@ class LogEnds:
 
     def keep_applied(self) -> None:
         """Keeps each of the last applied entries once, and how far each server has come."""
-        handover, raft, applied = self.handover, self.raft, self.raft.applied
+        handover = self.handover
+        raft = self.raft
+        applied = self.raft.applied
         recent = applied[applied.index >= int(applied.index.max(initial=0)) - self.entries]
         index = raft.numbers("raft.apply_index")
         handover.keep(recent.first("index", "term", "command").at, handover.latest(index >= 0), handover.peaks(index))
@@ -174,8 +191,12 @@ class LogEnds:
 
     def doubt_old_entries(self) -> None:
         """Finds the changes and snapshots that touch forgotten entries."""
-        handover, raft, logs = self.handover, self.raft, self.logs
-        at, start, snapshot = logs.changes.at, logs.spans[:, LOG_FROM], logs.spans[:, SNAPSHOT]
+        handover = self.handover
+        raft = self.raft
+        logs = self.logs
+        at = logs.changes.at
+        start = logs.spans[:, LOG_FROM]
+        snapshot = logs.spans[:, SNAPSHOT]
         touched = np.where(start >= 1, start, np.where(snapshot >= 1, snapshot, self.end[at] + 1))
         floor = raft.before(logs.floor)[at]
         rewrites = at[(touched <= self.forgotten) & (touched < floor)]
@@ -191,8 +212,11 @@ class LogEnds:
     @cached_property
     def _detached(self) -> Int64:
         """The changes after which a log is known to end with some entry, but not which entries lead up to it."""
-        logs, at = self.logs, self.logs.changes.at
-        start, snapshot, floor = logs.spans[:, LOG_FROM], logs.spans[:, SNAPSHOT], logs.floor[at]
+        logs = self.logs
+        at = self.logs.changes.at
+        start = logs.spans[:, LOG_FROM]
+        snapshot = logs.spans[:, SNAPSHOT]
+        floor = logs.floor[at]
         term = np.where(snapshot >= 1, self.raft.numbers("raft.snapshot_term")[at], logs.ends[1][at])
         jumps = (floor > np.maximum(self.raft.before(logs.floor)[at], 1)) & ((snapshot >= 1) | (start < 1))
         detached: Int64 = at[jumps & (term >= 0) & (floor > np.where(snapshot >= 1, snapshot, self.end[at]))]
@@ -205,12 +229,16 @@ class LogEnds:
 
     def doubt_old_commits(self) -> None:
         """Finds the commits and the leaders that must be compared with forgotten ones."""
-        handover, raft, logs = self.handover, self.raft, self.logs
+        handover = self.handover
+        raft = self.raft
+        logs = self.logs
         handover.doubt_forgotten(forgotten.REPLICAS, logs.commits.at[logs.commits.index <= self.old_top - RECOMMITTED])
-        known, leaders = logs.committed, raft.leaders[~handover.new[raft.leaders.at]]
+        known = logs.committed
+        leaders = raft.leaders[~handover.new[raft.leaders.at]]
         if not handover.window.forgot or not len(known):
             return
-        old, new = known[~handover.new[known.at]].by("term"), known[handover.new[known.at]]
+        old = known[~handover.new[known.at]].by("term")
+        new = known[handover.new[known.at]]
         index = logs.index_of(new.entry)
         reached = np.append(0, np.maximum.accumulate(logs.index_of(old.entry)))
         is_news = index > reached[np.searchsorted(old.term, new.term, side="right")]
@@ -231,7 +259,8 @@ class LogEnds:
 
     def _doubt_old_installs(self) -> None:
         """A third server may have known an old snapshot to be committed, if its sender did not."""
-        raft, installs = self.raft, self.raft.snapshots[~self.raft.snapshots.taken]
+        raft = self.raft
+        installs = self.raft.snapshots[~self.raft.snapshots.taken]
         installs = installs[installs.index <= self.old_top - RECOMMITTED]
         if len(installs):
             sent = raft.execution.messages.send_of[raft.rows[installs.at]]
@@ -241,7 +270,8 @@ class LogEnds:
 
     def doubt_old_applied(self) -> None:
         """Finds the entries that are applied after the others at their index were forgotten."""
-        handover, applied = self.handover, self.raft.applied
+        handover = self.handover
+        applied = self.raft.applied
         top = int(applied.index[~handover.new[applied.at]].max(initial=0))
         handover.doubt_forgotten(forgotten.APPLIED_ENTRY, applied.at[applied.index < top - self.entries])
         # A snapshot must meet the entries applied at its index, whichever comes first.
@@ -259,8 +289,10 @@ class LogEnds:
 
     def doubt_after_conflicts(self) -> None:
         """Logs that agree at their ends agree before, which lets windows forget. A conflict ends that."""
-        handover, logs = self.handover, self.logs
-        written, committed = logs.all.per("index", "term"), logs.committed_entries.per("index")
+        handover = self.handover
+        logs = self.logs
+        written = logs.all.per("index", "term")
+        committed = logs.committed_entries.per("index")
         mismatches = written.where(written.differ("command", "previous_term")).facts.index
         conflicts = np.append(mismatches, committed.where(committed.differ("term", "command")).facts.index)
         if len(conflicts) and self.top > self.entries and not handover.window.final:
@@ -275,7 +307,9 @@ class LogEnds:
 
     def doubt_refuted(self) -> None:
         """Finds what earlier windows took for certain, and a new event shows to rest on an incomplete recording."""
-        handover, raft, logs = self.handover, self.raft, self.logs
+        handover = self.handover
+        raft = self.raft
+        logs = self.logs
         old = np.flatnonzero(~handover.new)
         falls = old[(raft.commit[old] < raft.before(raft.commit)[old]) & (raft.commit[old] >= 0) & ~raft.restart[old]]
         if len(falls := falls[raft.may_have_restarted(falls)]):

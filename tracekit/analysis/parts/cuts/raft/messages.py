@@ -11,8 +11,9 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, unique
 from tracekit.checks.raft.state import CARRY_ENTRIES, MESSAGES, ServerStates
 from tracekit.trace.schema import Kind
 
-LAST_SENDS, LAST_OF_RAFT = 8, 48
-"""How many sends of each channel are kept in case they arrive twice. The channels between servers are the busy ones."""
+# How many sends of each channel are kept in case they arrive twice. The channels between servers are the busy ones.
+LAST_SENDS = 8
+LAST_OF_RAFT = 48
 OVERTAKEN = 16
 """How many undelivered sends of each channel are kept although a later one has arrived."""
 WAITING = 1000
@@ -22,7 +23,8 @@ WAITING = 1000
 def hand_on_messages(handover: Handover) -> None:
     """Chooses the messages. Call it when the events about elections and logs are chosen."""
     raft = handover.raft
-    send_of, positions = handover.send_of, handover.positions
+    send_of = handover.send_of
+    positions = handover.positions
     # The checks trust the absence of an event only where others of its sort are recorded.
     name = raft.texts("name")
     name = np.where(raft.named(*(known for known in raft.trace.names if known.startswith("raft."))), name, -1)
@@ -37,7 +39,8 @@ def hand_on_messages(handover: Handover) -> None:
 
 def _keep_in_flight(handover: Handover, send_of: Int64) -> None:
     raft = handover.raft
-    is_send, delivered = raft.kind(Kind.SEND), np.zeros(len(send_of) + 1, np.bool_)
+    is_send = raft.kind(Kind.SEND)
+    delivered = np.zeros(len(send_of) + 1, np.bool_)
     delivered[send_of] = True
     sends = np.flatnonzero(is_send)
     channels, channel = factorize(combine_codes(raft.process[sends], raft.peer[sends]))
@@ -45,9 +48,11 @@ def _keep_in_flight(handover: Handover, send_of: Int64) -> None:
     newest[channel[delivered[sends]]] = sends[delivered[sends]]  # Of several assignments to a cell, the last one stays.
     most = np.where(raft.named(*MESSAGES)[sends], LAST_OF_RAFT, LAST_SENDS)
     handover.keep(sends[(rank_from_top(sends, channel) < most) | handover.window.recent[raft.rows[sends]]])
-    lost, channel = sends[~delivered[sends]], channel[~delivered[sends]]
+    lost = sends[~delivered[sends]]
+    channel = channel[~delivered[sends]]
     is_overtaken = lost < newest[channel]
-    overtaken, waiting = lost[is_overtaken], lost[~is_overtaken]
+    overtaken = lost[is_overtaken]
+    waiting = lost[~is_overtaken]
     handover.keep(overtaken[rank_from_top(overtaken, channel[is_overtaken]) < OVERTAKEN])
     handover.keep(waiting[rank_from_top(raft.rows[waiting], raft.peer[waiting]) < WAITING])
     # Without its receive, a send would pass for undelivered in the next window, and crowd out those that are.
@@ -57,8 +62,10 @@ def _keep_in_flight(handover: Handover, send_of: Int64) -> None:
 
 def _keep_news(handover: Handover, positions: Int64) -> None:
     """Keeps the receives at which a process first hears of an event of `known_by`. With their sends they are a path."""
-    raft, order = handover.raft, handover.raft.execution.happens_before
-    starts, receives = raft.execution.program_order.starts, positions[order.receives]
+    raft = handover.raft
+    order = handover.raft.execution.happens_before
+    starts = raft.execution.program_order.starts
+    receives = positions[order.receives]
     begins = np.diff(raft.process[receives], prepend=-1) != 0
     for process in unique(raft.process[handover.known_by]).tolist():
         counts = np.append(0, np.cumsum(handover.known_by[starts[process] : starts[process + 1]]))
@@ -69,7 +76,8 @@ def _keep_news(handover: Handover, positions: Int64) -> None:
 
 def _hand_on_unmatched(handover: Handover, send_of: Int64, name: Int64, positions: Int64) -> None:
     """A receive without a certain send makes the checks distrust the run, so one of each sort is kept for good."""
-    raft, messages = handover.raft, handover.raft.execution.messages
+    raft = handover.raft
+    messages = handover.raft.execution.messages
     handover.keep(last_of_each(raft.kind(Kind.RECEIVE) & (send_of < 0), raft.process, raft.peer, name))
     for receive in (*messages.uncertain[:1], *messages.ambiguous[:1]):
         same = (messages.identity[raft.rows] == messages.identity[receive]) & raft.kind(Kind.SEND)

@@ -27,7 +27,9 @@ def with_receipts(subhistories: Subhistories) -> Subhistories:
 
 def decide(elements: Elements, scale: int = 1) -> Findings:
     """Judges every key. O(n log n)."""
-    calls, leave, broken = elements.subhistories.calls, elements.leave.copy(), dict[int, Broken]()
+    calls = elements.subhistories.calls
+    leave = elements.leave.copy()
+    broken: dict[int, Broken] = {}
     if "receive" in calls.functions:  # Once an element has been received, other clients need not find it.
         received = np.flatnonzero((calls.function == calls.functions.index("receive")) & (elements.seen >= 0))
         of = elements.seen[received]

@@ -53,7 +53,8 @@ def decidable(subhistories: Subhistories) -> Bool:
 
 
 def _sets(subhistories: Subhistories) -> Bool:
-    calls, role = subhistories.calls, sets.roles(subhistories)
+    calls = subhistories.calls
+    role = sets.roles(subhistories)
     unsupported = ~(role.adds | role.removes | role.there | role.absent)
     truths = [calls.values.codes[text] for text in ("true", "false") if text in calls.values.codes]
     unsupported |= isin(calls.given, truths)
@@ -110,14 +111,16 @@ def _hold_with_guessed_removals(elements: Elements, whole: Subhistories, unanswe
 
     An open removal may have returned anything, so any guess that gives a linearization is a proof.
     """
-    model, a = whole.history.model.name, whole.actions
+    model = whole.history.model.name
+    a = whole.actions
     lost = np.flatnonzero(elements.remove < 0)
     lost = lost[order_by(elements.enter[lost, 1])]
     if model == "stack":
         lost = lost[order_by(elements.key[lost], stack.deadlines(elements, lost))]
     removals = np.flatnonzero(unanswered)
     removals = removals[order_by(whole.key[removals], a.start[removals])]
-    key, lost_key = whole.key[removals], elements.key[lost]
+    key = whole.key[removals]
+    lost_key = elements.key[lost]
     partner = np.searchsorted(lost_key, key) + np.arange(len(key)) - np.searchsorted(key, key)
     paired = partner < np.searchsorted(lost_key, key, side="right")
     answered = whole.calls.answered.copy()

@@ -55,8 +55,10 @@ class Line:
 
 def line_of(subhistories: Subhistories) -> Line:
     """Computes the positions of all operations. O(n log n)."""
-    a, key = subhistories.actions, subhistories.key
-    ranks, never = np.empty((2, len(key)), np.int32), np.empty(len(subhistories), np.int32)
+    a = subhistories.actions
+    key = subhistories.key
+    ranks = np.empty((2, len(key)), np.int32)
+    never = np.empty(len(subhistories), np.int32)
     run = kernels("containers", work=4 * len(key))
     run.rank_times(key, a.start, a.end, order_by(key, a.start), order_by(key, a.end), ranks, never)
     return Line(ranks[0], ranks[1], never)
@@ -108,12 +110,14 @@ class Elements:
 
     def entered_by(self, element: int) -> int:
         """The operation whose completion first proves that an element has been inserted."""
-        insert, first = int(self.insert[element]), int(self.first[element])
+        insert = int(self.insert[element])
+        first = int(self.first[element])
         return first if first >= 0 and self.line.end[first] < self.line.end[insert] else insert
 
     def left_from(self, element: int) -> int:
         """The last operation whose invocation certainly precedes the removal of an element."""
-        insert, last = int(self.insert[element]), int(self.last[element])
+        insert = int(self.insert[element])
+        last = int(self.last[element])
         return last if last >= 0 and self.line.start[last] >= self.line.start[insert] else insert
 
 
@@ -129,24 +133,29 @@ def roles(subhistories: Subhistories) -> tuple[Bool, Bool, Bool]:
 
 def elements_of(subhistories: Subhistories) -> Elements:
     """Finds the elements, given that none is inserted twice and every removal has a result. O(n log n)."""
-    calls, line = subhistories.calls, line_of(subhistories)
+    calls = subhistories.calls
+    line = line_of(subhistories)
     inserting, removing, empty = roles(subhistories)
-    key, run = subhistories.key, kernels("containers", work=4 * len(subhistories.key))
-    seen, table = np.empty(len(key), np.int32), np.zeros(len(calls.values), np.int32)
+    key = subhistories.key
+    run = kernels("containers", work=4 * len(subhistories.key))
+    seen = np.empty(len(key), np.int32)
+    table = np.zeros(len(calls.values), np.int32)
     run.find_inserts(order_by(key), key, inserting, calls.given, calls.answered, table, seen)
     del table
     matched = seen >= 0
     # An insert that never completed and that nobody saw need not have happened.
     happened = inserting & (subhistories.actions.end != NEVER)
     happened[seen[matched]] = True
-    inserts, number = np.flatnonzero(happened).astype(np.int32), np.cumsum(happened, dtype=np.int32) - 1
+    inserts = np.flatnonzero(happened).astype(np.int32)
+    number = np.cumsum(happened, dtype=np.int32) - 1
     seen = np.where(matched, number[seen], np.where(happened, number, -1))
     del number, happened
     sightings = np.full((3, len(inserts)), -1, np.int32)
     run.find_sightings(seen, inserting, removing, line.start, line.end, sightings)
     remove, first, last = sightings
     never = line.never[subhistories.key[inserts]]
-    began, ended = line.start[inserts], line.end[inserts]
+    began = line.start[inserts]
+    ended = line.end[inserts]
     enter = np.stack([began, np.where(first >= 0, np.minimum(ended, line.end[first]), ended)], axis=1)
     last_seen = np.where(last >= 0, np.maximum(began, line.start[last]), began)
     leave = np.stack([np.where(remove >= 0, last_seen, never), np.where(remove >= 0, line.end[remove], never)], axis=1)
@@ -157,8 +166,11 @@ def elements_of(subhistories: Subhistories) -> Elements:
 
 def _find_anomalies(elements: Elements, never_inserted: Int64, heads: Int64, removing: Bool) -> None:
     """Finds elements that were seen but never inserted, not yet inserted, or already removed."""
-    subhistories, line, of = elements.subhistories, elements.line, elements.seen[heads]
-    early, remove = heads[line.end[heads] < line.start[elements.insert[of]]], elements.remove[of]
+    subhistories = elements.subhistories
+    line = elements.line
+    of = elements.seen[heads]
+    early = heads[line.end[heads] < line.start[elements.insert[of]]]
+    remove = elements.remove[of]
     heads, remove = heads[remove != heads], remove[remove != heads]
     again = heads[removing[heads]]
     late = heads[~removing[heads] & (remove >= 0) & (line.start[heads] > line.end[remove])]
@@ -173,11 +185,9 @@ def _find_anomalies(elements: Elements, never_inserted: Int64, heads: Int64, rem
 
 
 def _describe_anomaly(elements: Elements, entry: int, anomaly: str) -> Broken:
-    history, of, element = (
-        elements.subhistories.history,
-        elements.subhistories.actions.operation,
-        int(elements.seen[entry]),
-    )
+    history = elements.subhistories.history
+    of = elements.subhistories.actions.operation
+    element = int(elements.seen[entry])
     slots = {"insert": elements.insert, "remove": elements.remove}
     others = {name: int(slot[element]) for name, slot in slots.items() if element >= 0 and slot[element] >= 0}
     who = {name: history.who(of[other]) for name, other in others.items()}
@@ -207,9 +217,11 @@ def find_cover(elements: Elements, members: Int64, low: int, high: int) -> list[
 
     The `members` must be enough for that. Each element enters before the previous one leaves. O(m log m).
     """
-    inside, outside = elements.enter[members, 1], elements.leave[members, 0]
+    inside = elements.enter[members, 1]
+    outside = elements.leave[members, 0]
     order = order_by(inside)
-    inside, outside = inside[order], outside[order]
+    inside = inside[order]
+    outside = outside[order]
     farthest = np.maximum.accumulate(outside)
     best = np.maximum.accumulate(np.where(outside == farthest, np.arange(len(order)), 0))
     picked: list[int] = []
@@ -265,7 +277,9 @@ def check_empty_responses(elements: Elements, broken: dict[int, Broken]) -> Int3
 
     If that position lies after the operation's end, its key is added to `broken`.
     """
-    subhistories, line, empties = elements.subhistories, elements.line, elements.empties
+    subhistories = elements.subhistories
+    line = elements.line
+    empties = elements.empties
     empty_at = next_possibly_empty(elements)[line.start[empties]]
     hopeless = empties[empty_at > line.end[empties]]
     for entry in hopeless[order_by(line.end[hopeless])].tolist():

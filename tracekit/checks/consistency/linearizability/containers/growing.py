@@ -30,7 +30,8 @@ def decidable(subhistories: Subhistories) -> Bool:
     """Shape (keys,): the sets whose calls are all reads, or adds of distinct members."""
     if subhistories.history.model.name != "set" or subhistories.program is not None:
         return np.zeros(len(subhistories), np.bool_)
-    calls, a = subhistories.calls, subhistories.actions
+    calls = subhistories.calls
+    a = subhistories.actions
     add, read = (
         isin(calls.function, [n for n, f in enumerate(calls.functions) if f == name]) for name in ("add", "read")
     )
@@ -47,7 +48,9 @@ def decidable(subhistories: Subhistories) -> Bool:
 
 def decide(subhistories: Subhistories) -> Findings:
     """Judges every key. O(n log n), plus the total length of the lists that were read."""
-    broken, orders, declined = dict[int, Broken](), dict[int, Int64](), set[int]()
+    broken: dict[int, Broken] = {}
+    orders: dict[int, Int64] = {}
+    declined: set[int] = set()
     for key, part in each_key(subhistories):
         one = _Growing(part)
         if one.repeated:
@@ -75,9 +78,14 @@ class _Growing:
     """
 
     def __init__(self, subhistories: Subhistories) -> None:
-        calls, a, choice = subhistories.calls, subhistories.actions, subhistories.history.choice
-        self.subhistories, self.start, self.end = subhistories, a.start.tolist(), a.end.tolist()
-        names, text = [calls.functions[f] for f in calls.function.tolist()], calls.values.text
+        calls = subhistories.calls
+        a = subhistories.actions
+        choice = subhistories.history.choice
+        self.subhistories = subhistories
+        self.start = a.start.tolist()
+        self.end = a.end.tolist()
+        names = [calls.functions[f] for f in calls.function.tolist()]
+        text = calls.values.text
         self.add = {sys.intern(text(calls.given[e])): e for e, name in enumerate(names) if name == "add"}
         known: dict[int, frozenset[str]] = {}
         self.repeated = False
@@ -98,7 +106,8 @@ class _Growing:
             (r for r in self.members if self.end[r] <= time), key=lambda r: (len(self.members[r]), self.start[r])
         )
         initial = self._initial(reads)
-        placed, there = list[int](), initial
+        placed: list[int] = []
+        there = initial
         for read in reads:
             new = self.members[read] - there
             if len(self.members[read]) != len(there) + len(new) or not new <= self.add.keys():
@@ -120,28 +129,33 @@ class _Growing:
 
     def describe(self, time: int, read: int, budget: Budget) -> Violation:
         """Says which member the read lacks or should not have, and which operation shows that."""
-        history, of, returned = self.subhistories.history, self.subhistories.actions.operation, self.members[read]
-        who, place = history.who(of[read]), self.subhistories.name(0)
+        history = self.subhistories.history
+        of = self.subhistories.actions.operation
+        returned = self.members[read]
+        who = history.who(of[read])
+        place = self.subhistories.name(0)
         others = [r for r in self.members if r != read and self.end[r] <= time]
         initial = self._initial([*others, read])
         never_added = [m for m in returned - initial if m not in self.add or self.start[self.add[m]] > time]
         lost = [(m, e) for m, e in self.add.items() if m not in returned and self.end[e] < self.start[read]]
         lost += [(m, r) for r in others if self.end[r] < self.start[read] for m in sorted(self.members[r] - returned)]
         if never_added:
-            text, shown = (
-                f"{who} found {listed(sorted(never_added)[:3])} in {place}, but nobody had added it",
-                list[int](),
-            )
+            text = f"{who} found {listed(sorted(never_added)[:3])} in {place}, but nobody had added it"
+            shown: list[int] = []
         elif lost:
-            member, shown = lost[0][0], [lost[0][1]]
+            member = lost[0][0]
+            shown = [lost[0][1]]
             did = "added" if self.add.get(member) == shown[0] else "found"
             text = f"{who} read {place} without {member}, which {history.who(of[shown[0]])} had already {did}"
         else:
-            text, shown = f"{who} read a state of {place} that contradicts the other reads", others[-2:]
+            text = f"{who} read a state of {place} that contradicts the other reads"
+            shown = others[-2:]
             for other in others:
                 if (here := returned - self.members[other]) and (there := self.members[other] - returned):
-                    mine, theirs = min(here), min(there)
-                    text, shown = f"{who} read {place} with {mine} but without {theirs}", [other]
+                    mine = min(here)
+                    theirs = min(there)
+                    text = f"{who} read {place} with {mine} but without {theirs}"
+                    shown = [other]
                     text += f", and {history.who(of[other])} read the opposite"
         ties: list[Tie] = [(of[e], of[read], BEFORE) for e in shown if self.end[e] < self.start[read]]
         return history.violation(

@@ -25,8 +25,10 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     it at the head needs a point at which no higher-priority element is certainly present, and at such a point none has
     to be. This test is applied to each element in turn, from highest priority to lowest.
     """
-    line, choice = elements.line, elements.subhistories.history.choice
-    largest, priority = choice is not None and choice.settings["order"] == "max", _priority(elements)
+    line = elements.line
+    choice = elements.subhistories.history.choice
+    largest = choice is not None and choice.settings["order"] == "max"
+    priority = _priority(elements)
     order = order_by(-priority if largest else priority)
     nth = inverse_permutation(order)
     heads = np.flatnonzero(elements.seen >= 0)
@@ -39,13 +41,15 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     unblocked = np.full((2, len(heads)), -1, np.int64)
     run = kernels("containers", work=8 * len(line.start) * scale)
     spans = np.stack([elements.enter[order, 1], elements.leave[order, 0]])
-    following, preceding = np.arange(line.length + 2), np.arange(line.length + 2)
+    following = np.arange(line.length + 2)
+    preceding = np.arange(line.length + 2)
     run.priority_moments(spans, np.stack([nth[of], since, until]), following, preceding, unblocked)
     broken: dict[int, Broken] = {}
     bad = np.flatnonzero(unblocked[0] < 0)
     word = "larger" if largest else "smaller"
     for place in bad[order_by(line.end[heads[bad]])].tolist():
-        entry, v = int(heads[place]), int(of[place])
+        entry = int(heads[place])
+        v = int(of[place])
         key = int(elements.subhistories.key[entry])
         if key in broken:
             broken[key] = replace(broken[key], count=broken[key].count + 1)
@@ -63,7 +67,8 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
 def _priority(elements: Elements) -> Int64:
     """A 64-bit number for each element with the same order as the values, which may be arbitrarily large."""
     calls = elements.subhistories.calls
-    given, values = calls.given[elements.insert], calls.values
+    given = calls.given[elements.insert]
+    values = calls.values
     if values.numbers is not None:
         return np.asarray(values.numbers, np.int64)[given - 1]
     place = {number: nth for nth, number in enumerate(sorted({int(values.texts[code]) for code in given}))}
@@ -77,8 +82,11 @@ def _linearizations(
 
     At one position, the elements that can have left by then come first, best first. The others follow, worst first.
     """
-    m, n, line = len(elements), len(elements.subhistories.key), elements.line
-    at, rank = np.full(n, -1, np.int64), np.zeros(n, np.int64)
+    m = len(elements)
+    n = len(elements.subhistories.key)
+    line = elements.line
+    at = np.full(n, -1, np.int64)
+    rank = np.zeros(n, np.int64)
     of = elements.seen[heads]
     taking = elements.remove[of] == heads
     leaving = np.full(m, line.length, np.int64)

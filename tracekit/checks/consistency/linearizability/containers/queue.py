@@ -29,12 +29,14 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     An operation can find the queue empty exactly if no element is certainly present at some point of its interval. The
     elements that may have left by then are ordered before those that need not have entered.
     """
-    m, keys = len(elements), len(elements.subhistories)
+    m = len(elements)
+    keys = len(elements.subhistories)
     bounds = np.stack([elements.enter[:, 0], elements.enter[:, 1], elements.leave[:, 0], elements.first_seen])
     sorted_by = np.empty(bounds.shape, np.int32)
     for row, bound in zip(sorted_by, bounds, strict=True):
         row[:] = order_by(bound)
-    order, stuck = np.zeros(m, np.int32), np.full((keys, 3), -1, np.int64)
+    order = np.zeros(m, np.int32)
+    stuck = np.full((keys, 3), -1, np.int64)
     run = kernels("containers", work=8 * m * scale)
     placed = run.queue_order(elements.key, bounds, sorted_by, np.zeros(m, np.int8), order, stuck)
     broken = {
@@ -87,7 +89,8 @@ def _describe_cycle(elements: Elements, key: int, cycle: tuple[int, ...], ties: 
 
 def _linearizations(elements: Elements, order: Int32, empty_at: Int32) -> dict[int, Int64]:
     """A linearization of each key, with everything as early as the order and the chosen empty points allow."""
-    line, subhistories = elements.line, elements.subhistories
+    line = elements.line
+    subhistories = elements.subhistories
     cuts = unique(empty_at)
     block = np.searchsorted(cuts, elements.leave[:, 0])
     order = order[order_by(block[order])]
@@ -100,10 +103,13 @@ def _linearizations(elements: Elements, order: Int32, empty_at: Int32) -> dict[i
     rank = np.zeros(len(subhistories.key), np.int64)
     seen = np.flatnonzero(elements.seen >= 0)
     nth = place[elements.seen[seen]]
-    at[seen], rank[seen] = np.maximum(line.start[seen], heading[nth]), 4 * nth + 1
-    at[elements.insert], rank[elements.insert] = entering[place], 4 * place
+    at[seen] = np.maximum(line.start[seen], heading[nth])
+    rank[seen] = 4 * nth + 1
+    at[elements.insert] = entering[place]
+    rank[elements.insert] = 4 * place
     out = np.flatnonzero(elements.remove >= 0)
-    at[elements.remove[out]], rank[elements.remove[out]] = leaving[place[out]], 4 * place[out] + 2
+    at[elements.remove[out]] = leaving[place[out]]
+    rank[elements.remove[out]] = 4 * place[out] + 2
     at[elements.empties] = empty_at
     gone = np.searchsorted(block[order], np.searchsorted(cuts, empty_at), side="right")
     rank[elements.empties] = 4 * gone - 1

@@ -75,7 +75,9 @@ class _Members:
 
 
 def _members(subhistories: Subhistories) -> _Members:
-    calls, line, role = subhistories.calls, line_of(subhistories), roles(subhistories)
+    calls = subhistories.calls
+    line = line_of(subhistories)
+    role = roles(subhistories)
     named, of = factorize(subhistories.key * (len(calls.values) + 1) + calls.given)
 
     def best(chosen: Bool, by: Int32) -> Int64:
@@ -85,7 +87,8 @@ def _members(subhistories: Subhistories) -> _Members:
         slots[of[entries]] = entries
         return slots
 
-    start, end = line.start, line.end
+    start = line.start
+    end = line.end
     return _Members(
         subhistories,
         line,
@@ -118,12 +121,12 @@ def decide(subhistories: Subhistories) -> Findings:
     open_add = (g.add >= 0) & (at(g.add, subhistories.actions.end, 0) == NEVER) & ~wanted
     has_add = (g.add >= 0) & ~open_add
     # The member is present by the end of its first sighting, and until the start of its last.
-    found_by, found_from = at(g.found_first, line.end, FAR), at(g.found_last, line.start, -FAR)
-    add_from, add_by = at(g.add, line.start, 0), np.minimum(at(g.add, line.end, 0), found_by)
-    out_from, out_by = (
-        np.maximum(at(g.remove, line.start, 0), np.maximum(found_from, add_from)),
-        at(g.remove, line.end, 0),
-    )
+    found_by = at(g.found_first, line.end, FAR)
+    found_from = at(g.found_last, line.start, -FAR)
+    add_from = at(g.add, line.start, 0)
+    add_by = np.minimum(at(g.add, line.end, 0), found_by)
+    out_from = np.maximum(at(g.remove, line.start, 0), np.maximum(found_from, add_from))
+    out_by = at(g.remove, line.end, 0)
     add_before = np.minimum(add_by, out_by)
     spans = (g.remove >= 0) & (add_from <= add_before) & (out_from <= out_by)
     inside = g.role.absent & (line.start > add_before[g.of]) & (line.end < out_from[g.of])
@@ -150,25 +153,38 @@ def decide(subhistories: Subhistories) -> Findings:
 
 
 def _linearizations(g: _Members, has_add: Bool, spans: Bool, added: Int64, removed: Int64) -> dict[int, Int64]:
-    line, of, role = g.line, g.of, g.role
-    at, rank = line.start.copy(), np.zeros(len(of), np.int64)
-    there, in_at, out_at = role.there, added[of], removed[of]
-    at[there], rank[there] = np.maximum(at, in_at)[there], 2
+    line = g.line
+    of = g.of
+    role = g.role
+    at = line.start.copy()
+    rank = np.zeros(len(of), np.int64)
+    there = role.there
+    in_at = added[of]
+    out_at = removed[of]
+    at[there] = np.maximum(at, in_at)[there]
+    rank[there] = 2
     late = role.absent & spans[of] & (line.start > in_at)
-    at[late], rank[late] = np.maximum(at, out_at)[late], 4
+    at[late] = np.maximum(at, out_at)[late]
+    rank[late] = 4
     adds = role.adds & has_add[of]
-    at[adds], rank[adds] = in_at[adds], 1
+    at[adds] = in_at[adds]
+    rank[adds] = 1
     removes = role.removes & spans[of]
-    at[removes], rank[removes] = out_at[removes], 3
+    at[removes] = out_at[removes]
+    rank[removes] = 3
     at[(role.adds & ~has_add[of]) | (role.removes & ~spans[of] & (g.subhistories.actions.end == NEVER))] = -1
     return by_key(g.subhistories, at, rank)
 
 
 def _contradiction(g: _Members, member: int, has_add: bool, inside: Int64) -> Broken:
     """The violation that shows the few operations on a member that contradict each other."""
-    subhistories, line, calls, key = g.subhistories, g.line, g.subhistories.calls, int(g.key[member])
+    subhistories = g.subhistories
+    line = g.line
+    calls = g.subhistories.calls
+    key = int(g.key[member])
     entries = np.flatnonzero(g.of == member)
-    value, where = calls.values.text(int(calls.given[entries[0]])), subhistories.name(key)
+    value = calls.values.text(int(calls.given[entries[0]]))
+    where = subhistories.name(key)
     if not has_add:
         seen = entries[(g.role.there | g.role.took)[entries]]
         first = int(seen[np.argmin(line.end[seen])])

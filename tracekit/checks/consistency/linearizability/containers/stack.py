@@ -29,8 +29,10 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     """
     # If an element's push and pop overlap, they can be adjacent in any linearization of the others.
     lasting = np.flatnonzero(elements.enter[:, 1] < elements.leave[:, 0])
-    order, m = lasting[order_by(elements.enter[lasting, 1])], len(lasting)
-    low, high = elements.enter[order, 1], elements.leave[order, 0]
+    order = lasting[order_by(elements.enter[lasting, 1])]
+    m = len(lasting)
+    low = elements.enter[order, 1]
+    high = elements.leave[order, 0]
     points = unique(np.concatenate([low, high, elements.line.never]))
     rows = np.stack(
         [
@@ -43,7 +45,8 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     first = np.searchsorted(rows[0], np.arange(len(points) + 1))
     trees = np.full((2, 2 * _power(m)), layout.NONE, np.int64)
     cover = np.zeros((2, 2 * _power(len(points))), np.int64)
-    parts, stuck = np.zeros((len(points) + 2, 2), np.int64), np.zeros((len(points) + 1, 2), np.int64)
+    parts = np.zeros((len(points) + 2, 2), np.int64)
+    stuck = np.zeros((len(points) + 1, 2), np.int64)
     place = np.full((m, 3), -1, np.int64)
     run = kernels("containers", work=40 * m * scale)
     count = run.stack_order(rows, first, trees, cover, parts, place, stuck)
@@ -51,7 +54,8 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     ended = elements.subhistories.history.operations.end
     for left, right in stuck[:count].tolist():
         members = order[np.arange(first[left], first[right])[place[first[left] : first[right], 2] < 0]]
-        key, wrong = int(elements.key[members[0]]), _no_bottom(elements, members, int(points[left]), int(points[right]))
+        key = int(elements.key[members[0]])
+        wrong = _no_bottom(elements, members, int(points[left]), int(points[right]))
         if key not in broken or ended[wrong.breaks] < ended[broken[key].breaks]:
             broken[key] = wrong
     empty_at = check_empty_responses(elements, broken)
@@ -60,7 +64,9 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
 
 def deadlines(elements: Elements, lost: Int64) -> Int32:
     """For elements that were never popped, sorted by the end of their push: when each was in the way of a pop."""
-    line, popped, empties = elements.line, np.flatnonzero(elements.remove >= 0), elements.empties
+    line = elements.line
+    popped = np.flatnonzero(elements.remove >= 0)
+    empties = elements.empties
     below = np.append(elements.enter[popped, 1], np.full(len(empties), -1, np.int32))
     pops: Int64 = np.append(elements.remove[popped], empties)
     demands = np.stack([line.start[pops], line.end[pops], below], axis=1)[order_by(line.end[pops])]
@@ -77,7 +83,8 @@ def _no_bottom(elements: Elements, members: Int64, left: int, right: int) -> Bro
     """The violation for elements that keep the stack occupied although none of them can be at the bottom."""
     key = int(elements.key[members[0]])
     covering = find_cover(elements, members, left, right)
-    first, last = covering[0], covering[-1]
+    first = covering[0]
+    last = covering[-1]
     ties = []
     for one, other in itertools.pairwise(covering):
         ties.append((elements.entered_by(other), elements.left_from(one), BEFORE))
@@ -110,14 +117,23 @@ def _linearizations(
     At one position, pops come first, inner elements before outer ones. Then come the elements that are pushed and
     popped at once, and finally the pushes, outer elements first.
     """
-    m, n = len(elements), len(elements.subhistories.key)
-    push_at, pop_at = elements.leave[:, 0].copy(), elements.leave[:, 0].copy()
-    push_rank, pop_rank = 2 * np.arange(m), 2 * np.arange(m) + 1
-    push_at[lasting], pop_at[lasting] = points[place[:, 0]], points[place[:, 1]]
-    push_rank[lasting], pop_rank[lasting] = 2 * (m + 1) + place[:, 2], -1 - place[:, 2]
-    at, rank, out = np.full(n, -1, np.int64), np.zeros(n, np.int64), elements.remove >= 0
-    at[elements.insert], rank[elements.insert] = push_at, push_rank
-    at[elements.remove[out]], rank[elements.remove[out]] = pop_at[out], pop_rank[out]
+    m = len(elements)
+    n = len(elements.subhistories.key)
+    push_at = elements.leave[:, 0].copy()
+    pop_at = elements.leave[:, 0].copy()
+    push_rank = 2 * np.arange(m)
+    pop_rank = 2 * np.arange(m) + 1
+    push_at[lasting] = points[place[:, 0]]
+    pop_at[lasting] = points[place[:, 1]]
+    push_rank[lasting] = 2 * (m + 1) + place[:, 2]
+    pop_rank[lasting] = -1 - place[:, 2]
+    at = np.full(n, -1, np.int64)
+    rank = np.zeros(n, np.int64)
+    out = elements.remove >= 0
+    at[elements.insert] = push_at
+    rank[elements.insert] = push_rank
+    at[elements.remove[out]] = pop_at[out]
+    rank[elements.remove[out]] = pop_rank[out]
     at[elements.empties] = empty_at
     rank[elements.empties] = 2 * (m + 1) - 1
     return by_key(elements.subhistories, at, rank)

@@ -20,8 +20,10 @@ from tracekit.execution import Budget
 from tracekit.history.models import ABSENT
 from tracekit.history.operations import NEVER
 
-BEAM_WIDTH, BACKUP_EVENTS, GROWTH = 32, 16, 4
-"""The initial beam width, the number of events to back up, and the factor by which both grow after each failure."""
+# The initial beam width, the number of events to back up, and the factor by which both grow after each failure.
+BEAM_WIDTH = 32
+BACKUP_EVENTS = 16
+GROWTH = 4
 
 STEPS_PER_VISIT = 5
 """The budget steps charged for examining a configuration, per open operation."""
@@ -48,16 +50,22 @@ class Sweep:
     """The configuration before the first event."""
 
     def __init__(self, subhistories: Subhistories, key: int, budget: Budget) -> None:
-        calls, a = subhistories.calls, subhistories.actions
-        self.subhistories, self.budget = subhistories, budget
+        calls = subhistories.calls
+        a = subhistories.actions
+        self.subhistories = subhistories
+        self.budget = budget
         self.function = [calls.functions[f] for f in calls.function.tolist()]
-        self.given, self.answer = calls.given.tolist(), calls.answered.tolist()
-        self.start, self.end = a.start.tolist(), a.end.tolist()
+        self.given = calls.given.tolist()
+        self.answer = calls.answered.tolist()
+        self.start = a.start.tolist()
+        self.end = a.end.tolist()
         self.entries: list[int] = np.flatnonzero(subhistories.key == key).tolist()
         ends = [(self.end[e], 1, e) for e in self.entries if self.end[e] != NEVER]
         self.events = sorted([(self.start[e], 0, e) for e in self.entries] + ends)
         self.open: dict[int, int] = {}
-        self.place, self.width, self.narrowed = 0, BEAM_WIDTH, False
+        self.place = 0
+        self.width = BEAM_WIDTH
+        self.narrowed = False
 
     def unlikelihood(self, configuration: Any) -> int:
         """Scores how unlikely a configuration is. The beam keeps the lowest scores."""
@@ -82,11 +90,13 @@ class Sweep:
     def run(self) -> Broken | Undecided | None:
         """Sweeps all events. Returns None if the container is linearizable."""
         whole = place = farthest = 0
-        back, stages = BACKUP_EVENTS, {0: (self.beginning, self.open)}
+        back = BACKUP_EVENTS
+        stages = {0: (self.beginning, self.open)}
         while place < len(self.events):
             before, self.open = stages[place]
             _, completion, entry = self.events[place]
-            self.narrowed, self.place = False, place
+            self.narrowed = False
+            self.place = place
             if completion:
                 after = self._advance(before, entry)
                 following = {e: bit for e, bit in self.open.items() if e != entry}
@@ -100,7 +110,9 @@ class Sweep:
             if not after:
                 if whole == place and not self.narrowed:
                     return self._describe_failure(before, entry, place)
-                farthest, back, self.width = max(farthest, place), back * GROWTH, self.width * GROWTH
+                farthest = max(farthest, place)
+                back = back * GROWTH
+                self.width = self.width * GROWTH
                 place = place - back if place - back in stages else whole
                 continue
             if len(after) > self.width:
@@ -114,15 +126,14 @@ class Sweep:
             place += 1
             stages[place] = after, following
             if place > farthest + back:
-                back, self.width = BACKUP_EVENTS, BEAM_WIDTH
+                back = BACKUP_EVENTS
+                self.width = BEAM_WIDTH
         return None
 
     def _advance(self, configurations: Iterable[Any], entry: int) -> dict[Any, None]:
         """The successors of all configurations at a completion, taken round-robin until the beam is full."""
-        successors, waiting = (
-            dict[Any, None](),
-            [self.on_complete(configuration, entry) for configuration in configurations],
-        )
+        successors: dict[Any, None] = {}
+        waiting = [self.on_complete(configuration, entry) for configuration in configurations]
         while waiting:
             self.budget.take(STEPS_PER_VISIT * len(waiting) * len(self.open))
             if len(successors) > self.width or self.budget.left < 0:
@@ -135,10 +146,12 @@ class Sweep:
 
     def _give_up(self, place: int) -> Undecided:
         """Gives up at an event because the budget is spent."""
-        open_, entry = set[int](), self.events[place][2]
+        open_: set[int] = set()
+        entry = self.events[place][2]
         for _, _, one in self.events[:place]:
             open_ ^= {one}
-        of, since = self.subhistories.actions.operation, min(open_, key=lambda e: (self.start[e], e), default=entry)
+        of = self.subhistories.actions.operation
+        since = min(open_, key=lambda e: (self.start[e], e), default=entry)
         crashed = sum(self.end[e] == NEVER for e in open_)
         return Undecided(self.budget.spent, int(of[entry]), int(of[since]), len(open_), crashed, place, advice=ADVICE)
 
@@ -157,7 +170,8 @@ class Sweep:
 
 def decide(subhistories: Subhistories, budget: Budget, sweep: Callable[[Subhistories, int, Budget], Sweep]) -> Findings:
     """Judges every key, shortest first, so that an exhausted budget leaves as few as possible undecided."""
-    broken, undecided = dict[int, Broken](), dict[int, Undecided]()
+    broken: dict[int, Broken] = {}
+    undecided: dict[int, Undecided] = {}
     sizes = subhistories.sizes
     for key in np.flatnonzero(sizes)[order_by(sizes[sizes > 0])].tolist():
         outcome = sweep(subhistories, key, budget).run()

@@ -109,7 +109,8 @@ class Queue(Sweep):
 
     def _apply_peek(self, configuration: Configuration, entry: int) -> Iterator[Configuration]:
         """The configurations in which a peek sees a member, after any open dequeues, since it may stay forever."""
-        visited, waiting = {configuration}, [configuration]
+        visited = {configuration}
+        waiting = [configuration]
         for members, head, done in waiting:
             ready = members, head, done
             self.budget.take(STEPS_PER_VISIT * len(self.open))

@@ -68,7 +68,8 @@ class Stack(Sweep):
 
     def unlikelihood(self, configuration: Configuration) -> int:
         """Counts the pops that took effect in the first half of their interval, or have not by the second half."""
-        now, over = self.events[self.place][0], 0
+        now = self.events[self.place][0]
+        over = 0
         for entry, bit in self.open.items():
             if self.function[entry] != "push" and self.start[entry] + self.end[entry] < 2 * now:
                 over |= bit
@@ -80,7 +81,8 @@ class Stack(Sweep):
 
     def on_complete(self, configuration: Configuration, entry: int) -> Iterator[Configuration]:
         """See `Sweep`."""
-        (top, mask), own = configuration, self.open[entry]
+        top, mask = configuration
+        own = self.open[entry]
         if mask & own:
             yield top, mask ^ own
         elif self.function[entry] == "push":
@@ -96,7 +98,8 @@ class Stack(Sweep):
 
     def _before(self, top: Tops, mask: int) -> Iterator[Configuration]:
         """The configurations that a peek may meet. It fixes what lies below, so any of the open pops may go first."""
-        visited, waiting = {(top, mask)}, [(top, mask)]
+        visited = {(top, mask)}
+        waiting = [(top, mask)]
         for ready in waiting:
             yield ready
             for pop, bit in self.open.items():
@@ -134,7 +137,9 @@ class Stack(Sweep):
 
     def _apply(self, top: Tops, mask: int, entry: int) -> Iterator[Configuration]:
         """The configurations after a pop or peek takes effect, with only the other operations that it needs."""
-        called, wanted, peeks = self.called[entry], self.answer[entry], self.function[entry] == "peek"
+        called = self.called[entry]
+        wanted = self.answer[entry]
+        peeks = self.function[entry] == "peek"
         for begun, bit in self._free(mask, "push", wanted, self.place):
             if peeks:
                 yield self._put(top, [Member(wanted, max(called, begun), self.place, top)]), mask | bit
@@ -163,7 +168,8 @@ class Stack(Sweep):
 
     def _uncover(self, number: int, above: tuple[Member, ...], mask: int, entry: int) -> Iterator[Configuration]:
         """Uncovers a member or the bottom for an operation, either now or right before a later push."""
-        member, called = self.members[number], self.called[entry]
+        member = self.members[number]
+        called = self.called[entry]
         later = sum(one.at > called for one in above)
         for kept in range(later, -1, -1):
             event = above[kept - 1].at if kept else self.place
@@ -210,13 +216,15 @@ class Stack(Sweep):
 
     def describe_alternatives(self, configurations: Configurations) -> tuple[list[str], list[int]]:
         """See `Sweep`."""
-        tops, ways = dict[int, None](), [(number, -1) for numbers, _ in configurations for number in numbers]
+        tops: dict[int, None] = {}
+        ways = [(number, -1) for numbers, _ in configurations for number in numbers]
         for number, after in ways[:1000]:
             member = self.members[number]
             if after < member.at or after == member.at == -1:
                 tops[member.value] = None
                 ways += [(below, max(after, member.after)) for below in member.below if number]
-        text, pushed = self.subhistories.calls.values.text, {}
+        text = self.subhistories.calls.values.text
+        pushed = {}
         for entry, place in self.called.items():
             if self.function[entry] == "push" and place < self.place and self.given[entry] in tops:
                 pushed[self.given[entry]] = entry

@@ -34,10 +34,10 @@ MAX_SHOWN = 12
 COUNTS_BEFORE = ("operations_before", "completed_before")
 """The facts of a violation that count operations from the beginning of its key."""
 
-SHARD, SHARD_MEMORY = 50_000, 2**26
-"""From twice this many operations on, the keys are divided into shards of about this size for all processors.
-The configurations of each may take this many bytes.
-"""
+# From twice this many operations on, the keys are divided into shards of about this size for all processors.
+# The configurations of each may take this many bytes.
+SHARD = 50_000
+SHARD_MEMORY = 2**26
 
 FIRST_SHARE = 0.25
 """The part of the budget that the shards share. The keys for which that is too little are searched again in turn."""
@@ -53,14 +53,19 @@ def decide(subhistories: Subhistories, budget: Budget, memory: int = MEMORY, sca
     scale: multiplies the work estimate that decides whether kernels are compiled. Tests set it.
     """
     memory = max(memory, min(int(memory * budget.seconds / 60), installed() // 2))
-    a, total = subhistories.actions, len(subhistories.key)
-    findings, widest, peak, rest = Findings(), 0, 1, subhistories
+    a = subhistories.actions
+    total = len(subhistories.key)
+    findings = Findings()
+    widest = 0
+    peak = 1
+    rest = subhistories
     # Appends and step functions need Python for each new state, so they gain nothing from threads.
     if total >= 2 * SHARD and not subhistories.with_orders and a.calls is None and (a.argument == ANY).all():
         done = _search_shards(subhistories, budget)
         undecided = [key for one in done for key in one.undecided]
         findings = Findings({key: broken for one in done for key, broken in one.broken.items()})
-        widest, peak = max((one.widest for one in done), default=0), max((one.peak for one in done), default=1)
+        widest = max((one.widest for one in done), default=0)
+        peak = max((one.peak for one in done), default=1)
         rest = of_keys(subhistories, isin(np.arange(len(subhistories)), undecided)) if done else subhistories
     last = _search(rest, budget, memory, scale, total)
     method = f"search ({_why(subhistories)}; {max(widest, last.widest)} pending at once)"
@@ -90,7 +95,8 @@ def _search_shards(subhistories: Subhistories, budget: Budget) -> list[_Searched
     The groups and their budgets depend only on the history, so the results do not depend on the machine. A group that
     ends undecided is not charged, so a hard key still has the whole budget when it is searched again.
     """
-    ends, total = np.cumsum(subhistories.sizes), len(subhistories.key)
+    ends = np.cumsum(subhistories.sizes)
+    total = len(subhistories.key)
     cuts = unique(np.append(ends[np.searchsorted(ends, np.arange(SHARD, total, SHARD))], (0, total)))
     if len(cuts) <= 2:
         return []
@@ -161,8 +167,11 @@ def _why(subhistories: Subhistories) -> str:
 
 def _describe_stuck(subhistories: Subhistories, stuck: Stuck, scale: int, budget: Budget) -> Violation:
     """The violation for an operation that could not take effect anywhere in its interval."""
-    a, values, history = subhistories.actions, subhistories.actions.values, subhistories.history
-    operation, wanted = int(a.operation[stuck.entry]), int(a.equals[stuck.entry])
+    a = subhistories.actions
+    values = subhistories.actions.values
+    history = subhistories.history
+    operation = int(a.operation[stuck.entry])
+    wanted = int(a.equals[stuck.entry])
     written = (subhistories.key == subhistories.key[stuck.entry]) & ((a.effect == wanted) | (a.effect == COMPUTED))
     if (
         wanted not in (ANY, ABSENT, subhistories.initial[subhistories.key[stuck.entry]])
@@ -170,7 +179,8 @@ def _describe_stuck(subhistories: Subhistories, stuck: Stuck, scale: int, budget
         and not written.any()
     ):
         return history.unwritten(operation)
-    core, possible = core_of(subhistories, stuck, budget, scale), [values.text(state) for state in stuck.values]
+    core = core_of(subhistories, stuck, budget, scale)
+    possible = [values.text(state) for state in stuck.values]
     if a.calls is None:
         why = f"{history.object_name(operation)} was {either(possible)} by then"
     else:
@@ -205,7 +215,9 @@ def _describe_stuck(subhistories: Subhistories, stuck: Stuck, scale: int, budget
 
 def _ties(subhistories: Subhistories, shown: tuple[int, ...]) -> list[Tie]:
     """The edges among a core's operations: program order, and real time from each one's nearest predecessors."""
-    a, of, ties = subhistories.actions, subhistories.actions.operation, list[Tie]()
+    a = subhistories.actions
+    of = subhistories.actions.operation
+    ties: list[Tie] = []
     for later in shown:
         before = [e for e in shown if a.end[e] < a.start[later]]
         latest = max((a.start[e] for e in before), default=0)
@@ -219,7 +231,8 @@ def _ties(subhistories: Subhistories, shown: tuple[int, ...]) -> list[Tie]:
 
 def _last_writes(subhistories: Subhistories, codes: list[int], entry: int, count: int) -> list[int]:
     """For each value, its last writes to the key that began before the entry completed."""
-    a, key = subhistories.actions, subhistories.key
+    a = subhistories.actions
+    key = subhistories.key
     writes: list[int] = []
     for code in codes:
         places = np.flatnonzero((a.effect == code) & (key == key[entry]) & (a.start <= a.end[entry]))

@@ -33,10 +33,10 @@ from tracekit.kernels.linearizability_layout import HOLDS, STUCK, UNLIMITED
 NARROW = Precision(width=4, spare_rounds=0)
 """The beam that is tried first. It uses operations without a response only where it is stuck."""
 
-NEAREST, GROWTH = 16, 4
-"""How many events before the stuck operation's invocation the first turn starts, and the factor by which distances,
-widths and steps grow with each turn.
-"""
+# How many events before the stuck operation's invocation the first turn starts, and the factor by which distances,
+# widths and steps grow with each turn.
+NEAREST = 16
+GROWTH = 4
 
 FIRST_STEPS = 100_000
 """The steps that each refutation of the first turn may take."""
@@ -44,8 +44,9 @@ FIRST_STEPS = 100_000
 PATIENCE = 3
 """After this turn, a violation further on is reported without deciding whether the obstacle is an earlier one."""
 
-CHECKPOINT_EVERY, LONGEST_STRIDE = 32, 512
-"""The events between checkpoints near an obstacle, and far from one."""
+# The events between checkpoints near an obstacle, and far from one.
+CHECKPOINT_EVERY = 32
+LONGEST_STRIDE = 512
 
 MAX_CHECKPOINTS = 256
 """From this number on, the older checkpoints are thinned out."""
@@ -83,7 +84,9 @@ class _Refinement:
 
     def _follow(self) -> int:
         """Advances the narrow beam as far as it gets. Checkpoints cost time, so they are dense only near obstacles."""
-        sweep, stride, growth = self._sweep, CHECKPOINT_EVERY, 2
+        sweep = self._sweep
+        stride = CHECKPOINT_EVERY
+        growth = 2
         while True:
             status = sweep.advance_to(min(sweep.event + stride, self._end), NARROW, self._budget, self._scale)
             if status == HOLDS and sweep.event < self._end:
@@ -92,7 +95,8 @@ class _Refinement:
             elif status == STUCK and sweep.dropped and stride > CHECKPOINT_EVERY:
                 self._checkpoints.pop()
                 sweep.restore(self._checkpoints[-1])
-                stride, growth = CHECKPOINT_EVERY, 1
+                stride = CHECKPOINT_EVERY
+                growth = 1
             else:
                 return status
 
@@ -100,7 +104,9 @@ class _Refinement:
         """Gets past an event (None), proves that the key has no linearization, or reaches a limit."""
         sweep = self._sweep
         last = self._checkpoints[-1]
-        turn, limit, later = 0, None, None
+        turn = 0
+        limit = None
+        later = None
         while limit is None and self._budget.left >= 0:
             spent_before = sweep.spent
             status = self._widen(obstacle, turn)
@@ -142,7 +148,8 @@ class _Refinement:
 
     def _refute_exactly(self, obstacle: int, steps: int) -> Stuck | None:
         """Continues the exact sweep toward the obstacle. Its checkpoint replaces those that it passes."""
-        sweep, checkpoints = self._sweep, self._checkpoints
+        sweep = self._sweep
+        checkpoints = self._checkpoints
         while len(checkpoints) > 1 and not checkpoints[1].dropped:
             del checkpoints[0]
         until = sweep.spent + steps

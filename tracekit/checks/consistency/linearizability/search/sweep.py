@@ -38,8 +38,9 @@ MEMORY = 2**30
 INTERPRETED_COST = 20
 """The budget steps charged for one interpreted step."""
 
-INTERPRETED_STEPS_PER_TURN, STEPS_PER_TURN = 20_000, 5_000_000
-"""The steps between budget checks. Interpreted turns are short, so that a hard search is compiled early."""
+# The steps between budget checks. Interpreted turns are short, so that a hard search is compiled early.
+INTERPRETED_STEPS_PER_TURN = 20_000
+STEPS_PER_TURN = 5_000_000
 
 
 @immutable_value
@@ -181,7 +182,8 @@ class Sweep:
 
     def states(self) -> list[int]:
         """The states of the current configurations."""
-        side, count = int(self.progress[layout.SIDE]), int(self.progress[layout.COUNT])
+        side = int(self.progress[layout.SIDE])
+        count = int(self.progress[layout.COUNT])
         return [int(state) for state in unique(self.configs[side, :count, sets.VALUE_OF])]
 
     def all_states(self, initial: Sequence[int]) -> list[int] | None:
@@ -353,7 +355,8 @@ class Sweep:
         event = int(self.events[self.progress[layout.EVENT] if begun else self.keys[at, layout.FIRST_EVENT]])
         pending = self.open_operations() if begun else self.work[:0]
         answered = pending[self.actions[pending, moves.REQUIRED] == 1]
-        start, operation = self.subhistories.actions.start, self.subhistories.actions.operation
+        start = self.subhistories.actions.start
+        operation = self.subhistories.actions.operation
         oldest = min(answered.tolist(), key=lambda entry: int(start[entry]), default=event >> 1)
         left = Undecided(
             reason,

@@ -11,7 +11,8 @@ from tracekit.history.operations import NEVER
 
 def timeline(subhistories: Subhistories) -> Int64:
     """The events sorted by key and time, invocations first. An invocation is 2 * entry, a completion 2 * entry + 1."""
-    a, key = subhistories.actions, subhistories.key
+    a = subhistories.actions
+    key = subhistories.key
     ended = np.flatnonzero(a.end != NEVER)
     event = np.concatenate([np.arange(0, 2 * len(key), 2), 2 * ended + 1])
     return event[order_by(np.concatenate([key, key[ended]]), np.concatenate([a.start, a.end[ended]]))]
@@ -35,7 +36,8 @@ def previous(subhistories: Subhistories) -> Int64:
 
 def open_at_once(subhistories: Subhistories, events: Int64 | None = None) -> Int64:
     """For each key, the largest number of operations that are open at once. events: the `timeline`, if at hand."""
-    widths, events = np.zeros(len(subhistories), np.int64), timeline(subhistories) if events is None else events
+    widths = np.zeros(len(subhistories), np.int64)
+    events = timeline(subhistories) if events is None else events
     keys, first, _ = key_spans(subhistories)
     if len(keys):
         depth = np.cumsum(1 - 2 * (events & 1))
@@ -47,5 +49,6 @@ def key_spans(subhistories: Subhistories) -> tuple[Int64, Int64, Int64]:
     """The keys that have operations, and where the events of each begin and end in the `timeline`."""
     crashed = subhistories.key[subhistories.actions.end == NEVER]
     events = 2 * subhistories.sizes - np.bincount(crashed, minlength=len(subhistories))
-    keys, end = np.flatnonzero(events), np.cumsum(events)
+    keys = np.flatnonzero(events)
+    end = np.cumsum(events)
     return keys, (end - events)[keys], end[keys]
