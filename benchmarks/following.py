@@ -101,7 +101,8 @@ def measure(source: Path, rate: float, options: list[str]) -> str:
     result = json.loads(printed[-1][1])
     found = next((at for at, line in printed[:-1] if b"planted" in line), None)
     figures = describe(result, ended - started, used.ru_utime + used.ru_stime, [(t - started, mb) for t, mb in samples])
-    if (planted := times.recv()) is None:
+    planted = times.recv()
+    if planted is None:
         return figures
     if found is None:
         raise ChildProcessError("the planted violation was not printed")

@@ -73,7 +73,8 @@ def healthy(path: Path, operations: int, rows: int = ROW_GROUP) -> None:
 def broken(path: Path, operations: int) -> None:
     """The same run, in which one server applies another command after nine tenths of it."""
     with TemporaryDirectory(dir=path.parent) as folder:
-        healthy(source := Path(folder) / "healthy.parquet", operations)
+        source = Path(folder) / "healthy.parquet"
+        healthy(source, operations)
         plant_violation(source, path)
 
 

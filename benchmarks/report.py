@@ -100,7 +100,10 @@ def report(browser: Any, trace: Path, page: Path) -> None:
     print(f"\n{trace.name}: {len(execution.trace):,} events")
     for name, value in figures.items():
         limit = LIMITS.get(trace.name, {}).get(name)
-        verdict = f"   bar {limit:>5,}   {'met' if value < limit else 'MISSED'}" if limit else ""
+        if limit:
+            verdict = f"   bar {limit:>5,}   {'met' if value < limit else 'MISSED'}"
+        else:
+            verdict = ""
         print(f"  {name:<20}{value:>9,.1f}{verdict}", flush=True)
 
 

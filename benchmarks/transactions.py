@@ -90,7 +90,12 @@ class _Store:
                 steps.append({"f": "r", "key": key, "value": seen})
                 continue
             value = str(next(self.values))
-            own[key] = value if not lists else f"[{value}]" if seen == "null" else f"{seen[:-1]},{value}]"
+            if not lists:
+                own[key] = value
+            elif seen == "null":
+                own[key] = f"[{value}]"
+            else:
+                own[key] = f"{seen[:-1]},{value}]"
             steps.append({"f": "append" if lists else "w", "key": key, "value": value})
         committed = all(self.versions[key][-1][0] <= snapshot for key in own)
         for key in own if committed else ():

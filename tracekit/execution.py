@@ -102,7 +102,8 @@ class Budget:
     interrupted: bool = False
 
     def __post_init__(self) -> None:
-        if (counted := _COUNTED.get()) is not None:
+        counted = _COUNTED.get()
+        if counted is not None:
             counted.append(self)
 
     def take(self, steps: int) -> None:

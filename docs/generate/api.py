@@ -39,7 +39,8 @@ def page() -> str:
         for name in names:
             value = getattr(import_module(module), name)
             parts.append(f"### {name}")
-            if (home := first_module.setdefault(id(value), module)) != module:
+            home = first_module.setdefault(id(value), module)
+            if home != module:
                 parts.append(f"The same as `{home}.{name}`.")
             else:
                 parts += _describe(name, value)
@@ -84,7 +85,8 @@ def _signature(value: Any) -> str:
         word = {parameter.VAR_POSITIONAL: "*", parameter.VAR_KEYWORD: "**"}.get(parameter.kind, "") + parameter.name
         if isinstance(parameter.annotation, str):
             word += f": {parameter.annotation}"
-        if (default := parameter.default) is not parameter.empty:
+        default = parameter.default
+        if default is not parameter.empty:
             word += (" = " if ":" in word else "=") + (repr(default) if _is_literal(default) else "...")
         words.append(word)
     returned = signature.return_annotation

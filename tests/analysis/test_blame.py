@@ -169,7 +169,8 @@ class TestNoFalseStatements:
         assert "no stale" not in remark(written_twice) + remark(only_responses) + remark(stale, skew_ns=1000)
 
     def test_a_model_that_a_reader_chose_is_not_declared(self, tmp_path: Path) -> None:
-        (path := tmp_path / "history.txt").write_text("w(1,1,1,1)\nr(1,1,2,2)\n")
+        path = tmp_path / "history.txt"
+        path.write_text("w(1,1,1,1)\nr(1,1,2,2)\n")
         trace = recording(history("c1 write 1 1", "c2 read null 1"))
         inferred = analyze(replace(trace, run=trace.run.inferring("kv"))).rests_on
         assert "model: kv (inferred from the recording)" in inferred

@@ -66,7 +66,12 @@ def run(seed: int) -> list[Row]:
             call = open_.pop(client)
             written = [row["value"] for row in rows if row.get("f") == "write" and row["key"] == call["key"]]
             kind = draw.choice(["ok", "ok", "info", "fail" if call["f"] == "read" else "ok"])
-            value = call["value"] if call["f"] == "write" else draw.choice([None, *written]) if kind == "ok" else None
+            if call["f"] == "write":
+                value = call["value"]
+            elif kind == "ok":
+                value = draw.choice([None, *written])
+            else:
+                value = None
             add(client, kind, f=call["f"], key=call["key"], **({} if value is None else {"value": value}))
     return rows
 

@@ -59,7 +59,10 @@ def dbcop_bincode(sessions: list[Session]) -> bytes:
 
 def cobra_log(session: Session, time: bytes = b"") -> bytes:
     def record(f: str, key: int, value: int | None) -> bytes:
-        begin = b"W" if f == "w" else b"R" + struct.pack(">q", 1 if value else 0xBEBEEBEE)
+        if f == "w":
+            begin = b"W"
+        else:
+            begin = b"R" + struct.pack(">q", 1 if value else 0xBEBEEBEE)
         return begin + struct.pack(">qqq", value or 0xBEBEEBEE, key, 0x5357524353575243)
 
     return b"".join(

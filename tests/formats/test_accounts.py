@@ -62,7 +62,8 @@ def test_the_counts_sum_to_the_total(name: str, tmp_path: Path) -> None:
         added = [[Line(random.choice(FOREIGN[:4])[0])], [lines[at]], []][turn % 3]
         changed[at : at + 1] = [*added, lines[at]] if added else [Line(garble(lines[at].text, random))]
         try:
-            total, used, ignored, others = counts(account := account_of(log, changed, tmp_path))
+            account = account_of(log, changed, tmp_path)
+            total, used, ignored, others = counts(account)
         except TracekitError as error:
             assert error.code == "TK245" and f"line {at + 1}" in str(error)
             continue

@@ -32,7 +32,10 @@ def document(random: Random, as_edn: bool, oddness: float, depth: int = 0) -> st
         tag = choose(["", "", *TAGS[:2]], TAGS) if as_edn else ""
         return tag + '"' + "".join(choose(USUAL_PIECES, ODD_PIECES) for _ in range(random.randrange(3))) + '"'
 
-    shape = random.randrange(2 if depth > 1 else 5) if depth or random.random() < oddness else 4
+    if depth or random.random() < oddness:
+        shape = random.randrange(2 if depth > 1 else 5)
+    else:
+        shape = 4
     if shape < 2:
         return string() if shape else choose(USUAL_NUMBERS, ODD_NUMBERS)
     members = [document(random, as_edn, oddness, depth + 1) for _ in range(random.randrange(4))]

@@ -195,7 +195,8 @@ class TestText:
     def test_a_file_may_grow_but_not_shrink(self, tmp_path: Path) -> None:
         path = tmp_path / "text"
         path.write_bytes(b"a line\n" * 9 + b"a li")
-        list((text := Text(path)).pieces())
+        text = Text(path)
+        list(text.pieces())
         path.write_bytes(b"a line\n" * 20)
         assert text.take(np.array([9])).to_pylist() == ["a li"]
         path.write_bytes(b"a line\n")

@@ -78,7 +78,8 @@ def test_clocks_read_in_bulk_equal_those_parsed_line_by_line(
 ) -> None:
     rows = [{"process": name, "kind": "internal", "vclock": clock} for name, clock in gossip(Random(1), 40, 20)]
     lines = [*map(json.dumps, rows), f'{{"process":"n1","kind":"internal","vclock":{{{odd}}}}}']
-    (path := tmp_path / "run.jsonl").write_text("\n".join(lines) + "\n")
+    path = tmp_path / "run.jsonl"
+    path.write_text("\n".join(lines) + "\n")
     by_line = read_trace(path)
     monkeypatch.setattr(json_cells, "BULK_FROM", 0)
     in_bulk = read_trace(path)

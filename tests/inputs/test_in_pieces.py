@@ -44,7 +44,10 @@ def _in_a_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def save(name: str, lines: Sequence[object] | str) -> Path:
-    written = [lines] if isinstance(lines, str) else [x if isinstance(x, str) else json.dumps(x) for x in lines]
+    if isinstance(lines, str):
+        written = [lines]
+    else:
+        written = [x if isinstance(x, str) else json.dumps(x) for x in lines]
     Path(name).write_text("\n".join(written) + "\n")
     return Path(name)
 

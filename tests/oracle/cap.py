@@ -97,7 +97,12 @@ def _outcome(
         at = end["true_time_ns"]
         waited = min(at, heals) - asked > patience
         return "unanswered" if at <= heals or waited else "waiting"
-    at = heals if end is None else time[answer["message"]] if answer else end["true_time_ns"]
+    if end is None:
+        at = heals
+    elif answer:
+        at = time[answer["message"]]
+    else:
+        at = end["true_time_ns"]
     here = answer is None or answer["peer"] in group
     if end is not None and here and at <= heals:
         return "unanswered" if end["kind"] == "fail" else "answered"

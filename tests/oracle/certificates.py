@@ -94,7 +94,12 @@ def _as_matched(
             if f == "r":
                 seen = matched[item] if item in matched else _source(item, named.values())
             unknown = f == "r" and seen is None and value is not None
-            own_value = -1 if unknown else None if seen is None else 1000 * (seen.session + 1) + seen.place
+            if unknown:
+                own_value = -1
+            elif seen is None:
+                own_value = None
+            else:
+                own_value = 1000 * (seen.session + 1) + seen.place
             calls[s].append((f, key, own_value, outcome))
     return refuted({k: v for k, v in certificate.items() if k != "reads_from"}, calls)
 

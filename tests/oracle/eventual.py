@@ -42,7 +42,11 @@ def converged(ops: Iterable[tuple[str, Op]]) -> bool | None:
             if len(values) > 1 or not values <= written | {None} or (answered and None in values):
                 found.append(key)
         heard_enough &= len(answers) >= min(2, len(replicas))
-    return False if sure else True if heard_enough and not unsure else None
+    if sure:
+        return False
+    if heard_enough and not unsure:
+        return True
+    return None
 
 
 def states_converge(rows: Iterable[Row]) -> bool | None:

@@ -53,7 +53,12 @@ def stamps(
     out = []
     for number, row in enumerate(rows):
         here = fault if fault and fault.row == number else Fault(number)
-        past = [] if here.resets else [now[row["process"]]] if row["process"] in now else []
+        if here.resets:
+            past = []
+        elif row["process"] in now:
+            past = [now[row["process"]]]
+        else:
+            past = []
         if row["kind"] == "receive" and here.merges and row["message"] in sent:
             past.append(sent[row["message"]])
         reading = readings[number] // recorder.unit * recorder.unit if here.reads else -1

@@ -165,7 +165,12 @@ def _axiom(level: str, order: Sequence[Txn], sources: dict[tuple[int, int], int 
         return directly(reader).union(*map(causally, directly(reader)))
 
     for (reader, at), source in sources.items():
-        seen = read_from(reader, at) if level == WEAK[0] else directly(reader) if level == WEAK[1] else causally(reader)
+        if level == WEAK[0]:
+            seen = read_from(reader, at)
+        elif level == WEAK[1]:
+            seen = directly(reader)
+        else:
+            seen = causally(reader)
         if source is not None and any(t > source and order[reader].steps[at][1] in order[t].written for t in seen):
             return False
     return True

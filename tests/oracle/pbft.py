@@ -97,7 +97,12 @@ def prepared_certificate(rows: Sequence[Row]) -> set[Any]:
         mine = [by for i, has, by, what in proposals(rows) if i < at and has == name and what == said]
         begun = said[0] == 0 or any(row["process"] == name for _, row in named(rows, "new_view"))
         led = {by for _, _, by, what in proposals(rows) if what[0] == said[0]}
-        primary = mine[0] if mine else name if name in led else None
+        if mine:
+            primary = mine[0]
+        elif name in led:
+            primary = name
+        else:
+            primary = None
         unproposed = not mine and begun and led and name not in led
         if unproposed or len(votes(rows, "prepare", at, primary)) < QUORUM - 1:
             broken.add(at)

@@ -82,7 +82,8 @@ def test_the_first_finding_blames_the_mutant(name: str, mutant: str) -> None:
     caught_by = next(m.caught_by for m in protocol.mutants if m.name == mutant)
     for seed in range(20):
         simulation = Simulation(protocol.default_nodes, seed, mutant=mutant, operations=60)
-        result = analyze(trace := protocol.simulate(simulation, None))
+        trace = protocol.simulate(simulation, None)
+        result = analyze(trace)
         if any(violation.check == caught_by for violation in result.violations):
             assert_blamed(trace, mutant, result)
             return

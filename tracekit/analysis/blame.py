@@ -162,7 +162,8 @@ class _Recording(_Witnesses):
 
     def _row(self, event: str) -> int:
         name, seq = _split(event)
-        if (process := self.trace.process_code(name)) >= 0:  # Usually seq counts from 0, which saves a search.
+        process = self.trace.process_code(name)
+        if process >= 0:  # Usually seq counts from 0, which saves a search.
             for row in self.execution.program_order.of_process(process)[seq : seq + 1].tolist():
                 if self.trace.event(row) == event:
                     return int(row)

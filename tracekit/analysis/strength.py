@@ -103,7 +103,8 @@ def _count_unchecked(execution: Execution, operations: Operations, results: Sequ
     if not unknown:
         return 0
     is_unknown = f.present & isin(f.values, [f.code(name) for name in unknown])
-    if (steps := execution.trace.lists("txn")) is not None:  # A transaction is checked whatever its name is.
+    steps = execution.trace.lists("txn")
+    if steps is not None:  # A transaction is checked whatever its name is.
         last_row = np.maximum(operations.invoke, operations.completion)
         is_unknown &= ~steps.present[operations.row] & ~steps.present[last_row]
     return int(np.count_nonzero(is_unknown))

@@ -339,7 +339,8 @@ def _reversals(
         at_stake.append(Verdict.HOLDS)  # There is no pass to lose, but the user learns what would give one.
     news = [second for second in seconds.values() if second.required and not _examined_nothing(second)]
     for verdict in at_stake:
-        if (worst := next((second for second in news if second.verdict is verdict), None)) is not None:
+        worst = next((second for second in news if second.verdict is verdict), None)
+        if worst is not None:
             yield _ambiguity(CheckResult(check=worst.check, required=True), guess, other, _outcome(worst))
             return
 

@@ -230,7 +230,9 @@ def patterns_of(keywords: Settings) -> tuple[str, ...]:
 def names(given: Any) -> tuple[str, ...]:
     """One name or path, several, or None, as a tuple."""
     several = hasattr(given, "__iter__") and not isinstance(given, str)
-    return () if given is None else tuple(map(str, given if several else [given]))
+    if given is None:
+        return ()
+    return tuple(map(str, given if several else [given]))
 
 
 def _model(given: object) -> str | Model | None:

@@ -30,7 +30,9 @@ def with_subjects(text: str, processes: Container[str]) -> str:
     """Puts "Process" before a process's number that starts a sentence: ``Process 5``, ``Processes 1 and 2``."""
 
     def subject(found: re.Match[str]) -> str:
-        return f"{'Processes' if found[2] else 'Process'} {found[0]}" if found[1] in processes else found[0]
+        if found[1] in processes:
+            return f"{'Processes' if found[2] else 'Process'} {found[0]}"
+        return found[0]
 
     return re.sub(r"(?:^|(?<=\. ))(\d+)(?=,? |'s )((?:, \S+)* and )?", subject, text)
 

@@ -92,7 +92,8 @@ def _first_of_multicast(c: Channels) -> Int64:
 def _have_same_mark(c: Channels, rows: Int64, others: Int64) -> Bool:
     """Whether each row has the same message id or timestamp as its counterpart."""
     marks = [c.messages.identity + 1, own_components(c.trace)]
-    if (lamport := c.trace.get("lamport")) is not None:
+    lamport = c.trace.get("lamport")
+    if lamport is not None:
         marks.append(np.where(lamport.present, lamport.values, 0))
     is_same: Bool = np.logical_or.reduce([(mark[rows] == mark[others]) & (mark[rows] > 0) for mark in marks])
     return is_same

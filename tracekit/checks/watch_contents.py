@@ -91,7 +91,11 @@ class Contents(Watches):
     def spell(self, value: int) -> str:
         """Describes the change that leaves a value."""
         text = next((text for text, code in self._codes.items() if code == value), None)
-        return "deleted" if value == DELETED else "changed" if text is None else f"set to {text}"
+        if value == DELETED:
+            return "deleted"
+        if text is None:
+            return "changed"
+        return f"set to {text}"
 
     def evidence(self, at: int) -> tuple[int, str]:
         """A step of a witness. A write's own description lacks its revision."""

@@ -474,7 +474,12 @@ def config_of(file: str | None, no_config: bool, settings: dict[str, Any]) -> Co
     given = {name: value for name, value in settings.items() if source(name) is not ParameterSource.DEFAULT}
     if "lines" in given:
         given["from_"] = with_lines(settings["from_"], given.pop("lines"))
-    config = read_config(Path(file)) if file else Config() if no_config else find_config()
+    if file:
+        config = read_config(Path(file))
+    elif no_config:
+        config = Config()
+    else:
+        config = find_config()
     monitors = dict.fromkeys(name for section in config.sections for name in section.values.get("monitor", ()))
     Settings(**{"monitor": tuple(monitors) if "check" in given else (), **given}).validate()
     return replace(config, given=given)

@@ -160,7 +160,10 @@ def describe_status(status: Status) -> str:
         is_one = len(names) == 1
         waiting = status.holding_back.get(names[0])
         part = f"{_some(names)} {'has' if is_one else 'have'} been silent for {min(status.silent.values()):,.0f} s"
-        held = f", and {count(waiting, 'event')} {'is' if waiting == 1 else 'are'} waiting for " if waiting else ""
+        if waiting:
+            held = f", and {count(waiting, 'event')} {'is' if waiting == 1 else 'are'} waiting for "
+        else:
+            held = ""
         parts.append(part + held + ("" if not waiting else "it" if is_one else names[0]))
     return "; ".join(parts)
 

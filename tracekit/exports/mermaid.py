@@ -26,7 +26,8 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
     rows = window.rows[window.trace.kind[window.rows] != Kind.FAULT]
     for width in LABEL_WIDTHS:
         text = _diagram(window, rows, width)
-        if (length := len(text.encode("utf-16-le")) // 2) <= MAX_CHARACTERS:
+        length = len(text.encode("utf-16-le")) // 2
+        if length <= MAX_CHARACTERS:
             break
     else:
         raise window.too_large("the diagram is too long for Mermaid", count(length, "character"), MAX_CHARACTERS)

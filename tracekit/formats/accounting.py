@@ -168,7 +168,8 @@ class Ledger(Rejects):
     def in_lines(self, firsts: Int64, lasts: Int64, between: str) -> Int64:
         """Does what `in_ranges` does for records that share no line, given the first and the last line of each."""
         self.use(firsts)
-        if (is_long := lasts > firsts).any():
+        is_long = lasts > firsts
+        if is_long.any():
             self.use_between(firsts[is_long], lasts[is_long])
         self.ignore(self.unexplained(between))
         return firsts
@@ -258,7 +259,8 @@ class Ledger(Rejects):
 
     def _with_torn_line(self, trace: Trace, rows: Numbers | None) -> Trace:
         """Marks the events of a last line that lacks its line feed. rows: as for `close`."""
-        is_ended = text.ends_with_feed if (text := self._in_pieces) else self.data.endswith(b"\n")
+        text = self._in_pieces
+        is_ended = text.ends_with_feed if text else self.data.endswith(b"\n")
         if is_ended or self.places is not None or not len(self.status) or self.status[-1] != USED:
             return trace
         from tracekit.trace.torn import RECENT_LINES, with_torn_line
@@ -353,7 +355,8 @@ class Ledger(Rejects):
                     self.status[group.lines] = UNEXPLAINED
                     rest[group.lines] = False
                     yield group._replace(fields=fields)
-        if len(places := np.flatnonzero(rest)):
+        places = np.flatnonzero(rest)
+        if len(places):
             judge = Judge(clues, self.take(sample(np.flatnonzero(self.status == USED))), trace)
             yield from _by_shape(places, self.take(places), judge)
         for status, fields in ((UNREADABLE, (ANY_FIELD,)), (TORN, ())):
@@ -447,7 +450,12 @@ def _by_shape(lines: Int64, texts: pa.Array, judge: Judge | None) -> Iterator[_G
     for rows in sorted(np.split(order, np.flatnonzero(np.diff(groups[order])) + 1), key=len):
         shape = shapes.labels[shapes.codes[rows[0]]]
         example = texts[int(rows[0])].as_py().rstrip("\r\n")
-        fields = (ANY_FIELD,) if hiding[rows[0]] else judge.fields(example, shape) if judge else ()
+        if hiding[rows[0]]:
+            fields = (ANY_FIELD,)
+        elif judge:
+            fields = judge.fields(example, shape)
+        else:
+            fields = ()
         yield _Group(shape, fields, lines[rows], example)
 
 

@@ -226,7 +226,8 @@ def _members(source: IO[bytes], new_decompressor: Callable[[], Any]) -> Iterator
     """Yields the contents of concatenated streams, between which there may be zeros."""
     data = b""
     while data := data or source.read(BLOCK):
-        if not (data := data.lstrip(b"\0")):
+        data = data.lstrip(b"\0")
+        if not data:
             continue
         member = new_decompressor()
         while not member.eof:

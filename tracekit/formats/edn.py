@@ -269,9 +269,17 @@ def _write(value: Any) -> str:
     if isinstance(value, list):
         return "[" + " ".join(_write(item) for item in value) + "]"
     if isinstance(value, Keyword | Symbol | Decimal | Fraction):
-        return f":{value}" if isinstance(value, Keyword) else f"{value}M" if isinstance(value, Decimal) else str(value)
+        if isinstance(value, Keyword):
+            return f":{value}"
+        if isinstance(value, Decimal):
+            return f"{value}M"
+        return str(value)
     if isinstance(value, float) and not math.isfinite(value):
-        return "##NaN" if math.isnan(value) else "##Inf" if value > 0 else "##-Inf"
+        if math.isnan(value):
+            return "##NaN"
+        if value > 0:
+            return "##Inf"
+        return "##-Inf"
     if isinstance(value, exact_json.Numeral):
         return value.text
     return "nil" if value is None else json.dumps(value)

@@ -138,7 +138,8 @@ def _parse(source: Source, text: str, others: list[str]) -> tuple[int, int]:
     value = source.parse(text)
     if value is None:
         return NULL, 0
-    if (number := as_int(value)) is not None:
+    number = as_int(value)
+    if number is not None:
         return INTEGER, number
     others.append(value)
     return OTHER, len(others) - 1

@@ -101,7 +101,8 @@ def _fits(shape: str, parts: list[str]) -> bool:
         return shape == parts[0]
     position = len(parts[0])
     for part in parts[1:-1]:
-        if (start := shape.find(part, position)) < 0:
+        start = shape.find(part, position)
+        if start < 0:
             return False
         position = start + len(part)
     return shape.startswith(parts[0]) and shape[position:].endswith(parts[-1])

@@ -198,11 +198,13 @@ class Text:
     def take(self, places: Int64) -> pa.Array:
         """Returns lines with their line feeds, counting from 0. They are kept, since odd ones are asked for often."""
         known, texts = self._taken
-        if len(new := unique(places[~isin(places, known)])):
+        new = unique(places[~isin(places, known)])
+        if len(new):
             owners = np.searchsorted(self._first_lines, new + 1, "right") - 1
             groups = np.split(new, np.flatnonzero(np.diff(owners)) + 1)
             pieces = zip(self.again(unique(owners).tolist()), groups, strict=True)
             found = [piece.texts().take(group + 1 - piece.line) for piece, group in pieces]
-            order = np.argsort(known := np.append(known, new), kind="stable")
+            known = np.append(known, new)
+            order = np.argsort(known, kind="stable")
             self._taken = known, texts = known[order], pa.concat_arrays([texts, *found]).take(order)
         return texts.take(np.searchsorted(known, places))

@@ -50,7 +50,11 @@ def period_of(unit: str) -> int:
         return 0  # months differ in length
     if fields & set("HX") or fields >= {"I", "p"}:
         return DAY
-    return DAY // 2 if "I" in fields else HOUR if "M" in fields else HOUR // 60
+    if "I" in fields:
+        return DAY // 2
+    if "M" in fields:
+        return HOUR
+    return HOUR // 60
 
 
 def is_twelve_hour_clock(times: Int64) -> bool:

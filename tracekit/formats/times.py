@@ -327,7 +327,8 @@ def _parse(text: str, unit: str) -> int | None:
     if len(text) > MAX_LENGTH:
         return None
     text = without_exponent(text)
-    if (parts := _DURATION.findall(text)) and re.fullmatch(r"(?:[0-9.]+\s*[a-zµμ]+\s*)+", text):
+    parts = _DURATION.findall(text)
+    if parts and re.fullmatch(r"(?:[0-9.]+\s*[a-zµμ]+\s*)+", text):
         return int(sum(Decimal(number) * SUFFIXES[suffix] for number, suffix in parts[:9]))
     if unit == "iso":
         return None

@@ -63,7 +63,8 @@ class Values:
 
         If its strings are mostly distinct, equal ones may get different codes.
         """
-        if not _mostly_distinct(texts := _combine_chunks(texts)):
+        texts = _combine_chunks(texts)
+        if not _mostly_distinct(texts):
             return cls.of_texts(texts)
         return cls(_count_present(texts), texts.drop_null().cast(pa.string()))
 
@@ -244,7 +245,11 @@ def spell_instants(instants: pa.Array) -> pa.Array:
 
 def label(value: Any) -> str:
     """Returns a string unchanged, and any other value as JSON."""
-    return value if isinstance(value, str) else str(value) if type(value) is int else json_text(value)
+    if isinstance(value, str):
+        return value
+    if type(value) is int:
+        return str(value)
+    return json_text(value)
 
 
 def are_int64(numbers: Collection[int]) -> bool:

@@ -151,7 +151,11 @@ def plain(value: Any) -> Any:
     if isinstance(value, Decimal) and value.is_finite() and value not in (int(value), Decimal(repr(float(value)))):
         return Numeral(format(value, "f").rstrip("0"))  # A float would round it.
     if isinstance(value, int | float | Decimal):
-        return str(value) if not math.isfinite(value) else int(value) if value == int(value) else float(value)
+        if not math.isfinite(value):
+            return str(value)
+        if value == int(value):
+            return int(value)
+        return float(value)
     if isinstance(value, UUID | date):
         return str(value)
     if isinstance(value, Mapping):

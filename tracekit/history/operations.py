@@ -204,7 +204,8 @@ def _pair_in_turn(trace: Trace, program: ProgramOrder) -> _Pairs | None:
     last = np.where(completion >= 0, completion, invoke)
     if any(column.differs(invoke, last).any() for column in map(trace.get, ("f", "key", "op")) if column is not None):
         return None
-    if (op := trace.get("op")) is not None and (numbered := op.present[is_client]).any():
+    op = trace.get("op")
+    if op is not None and (numbered := op.present[is_client]).any():
         numbers = op.values[invoke].astype(np.int64, copy=False)
         if not numbered.all() or not advances(trace.process[invoke], numbers, numbers):
             return None

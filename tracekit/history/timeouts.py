@@ -70,7 +70,8 @@ class _Calls:
         named = [operations.process.astype(np.int64)]
         unnamed = [given]
         for name in ("f", "key"):
-            if (column := trace.get(name)) is not None:
+            column = trace.get(name)
+            if column is not None:
                 is_left_out = self.is_answered & column.has(operations.row) & ~column.has(operations.completion)
                 (unnamed if is_left_out.any() else named).append(column.gather(operations.row, np.int64))
         self.target = factorize(combine_codes(*named))[1]

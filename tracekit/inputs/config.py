@@ -134,7 +134,8 @@ def read_config(path: Path, trusted: bool = True) -> Config:
         ) from None
     prefix = "tool.tracekit" if path.name == "pyproject.toml" else ""
     for key in prefix.split(".") if prefix else ():
-        if not isinstance(table := table.get(key, ""), dict):
+        table = table.get(key, "")
+        if not isinstance(table, dict):
             raise TracekitError(
                 "TK340", "the file has no tracekit settings", at=str(path), want="a [tool.tracekit] table"
             )

@@ -88,7 +88,8 @@ def without_servers(logs: Sequence[Path]) -> Sequence[Path]:
 
 def _has_draft(logs: Sequence[Path], *, of_calls: bool) -> bool:
     with suppress(TracekitError):
-        return (found := draft_of(logs)).checkable and found.is_history is of_calls
+        found = draft_of(logs)
+        return found.checkable and found.is_history is of_calls
     return False
 
 

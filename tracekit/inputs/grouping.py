@@ -159,7 +159,8 @@ def guess_joined(logs: Sequence[Trace]) -> Guess:
     threads = list(map(_threads, logs))
     stopwatches = all((times := time_range(log)) is None or 0 <= times[0] < HOUR_NS for log in logs)
     others = []
-    if (shared := set.intersection(*threads)) and (stopwatches or _time_between(logs) > 0):
+    shared = set.intersection(*threads)
+    if shared and (stopwatches or _time_between(logs) > 0):
         evidence = f"each of them has a process called {min(shared)}"
         others.append(Alternative("each is a separate run", evidence, "--separate", reverses=(VIOLATION,)))
     return Guess(Assumed.READER, "the logs are one run", "they record different processes", "--join", others)

@@ -159,7 +159,8 @@ def locate_drops(fields: Fields, numbers: Int64, is_notice: Bool) -> Iterator[tu
     hosts = fields["host"].fill_null("")
     units = fields.get("unit", pa.nulls(len(hosts), hosts.type)).fill_null("")
     programs = fields["program"].fill_null("")
-    if len(named := rows[matches(programs, ".")[rows]]):
+    named = rows[matches(programs, ".")[rows]]
+    if len(named):
         rows = named
     table = pa.table({"host": hosts, "unit": units, "program": programs, "row": np.arange(len(hosts))}).take(rows)
     writers = table.group_by(["host", "unit", "program"], use_threads=False).aggregate([("row", "list")])

@@ -97,7 +97,8 @@ class Kinds:
         for log in logs:
             words = set(re.findall(r"(?<![\w=])[A-Za-z_]{2,}\b", self.texts[log][:START]))
             alike = (members for known, members in groups if len(known & words) >= SHARED_WORDS * len(known | words))
-            if (members := next(alike, None)) is not None:
+            members = next(alike, None)
+            if members is not None:
                 members.append(log)
             else:
                 groups.append((words, [log]))

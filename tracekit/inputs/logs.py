@@ -200,7 +200,8 @@ class Logs:
 
         if len({file.name.partition(".")[0] for file in logs}) == len(logs):
             return False
-        if not (mapped := {file: log for file, log in logs.items() if is_mapped(log)}):
+        mapped = {file: log for file, log in logs.items() if is_mapped(log)}
+        if not mapped:
             return False
         from tracekit.inputs.file_names import choose_renamings
 

@@ -234,8 +234,6 @@ def _suggest_files(path: Path) -> str | None:
     if not folder.is_dir():
         return None
     near = nearest(path.name, (p.name for p in folder.iterdir() if p.is_file()), 2)
-    return (
-        f"similar files: {', '.join(str(folder / name) if str(folder) != '.' else name for name in near)}"
-        if near
-        else None
-    )
+    if near:
+        return f"similar files: {', '.join(str(folder / name) if str(folder) != '.' else name for name in near)}"
+    return None

@@ -82,7 +82,8 @@ def late_start(path: Path) -> TracekitError | None:
         size, is_compressed = size_of(path)
         if (size <= MAX_SET_UP and not is_compressed) or is_binary(head := head_of(path)) or len(head) < HEAD:
             return None
-        if not (fitting := _scattered_in(path, sys.maxsize)):
+        fitting = _scattered_in(path, sys.maxsize)
+        if not fitting:
             return None
     except TracekitError as error:
         return error if error.code == "TK117" else None
@@ -102,7 +103,8 @@ def _scattered_in(path: Path, limit: int = MAX_SET_UP) -> list[Format]:
             if not pieces:
                 break
             for piece, has_phrase in zip(pieces, matching(pa.array(pieces, pa.binary()), phrases), strict=True):
-                if fitting := [f for f in scattered if (has_phrase or not f.phrases) and f.can_read(path, piece)]:
+                fitting = [f for f in scattered if (has_phrase or not f.phrases) and f.can_read(path, piece)]
+                if fitting:
                     return fitting
     return []
 

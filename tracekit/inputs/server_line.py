@@ -83,7 +83,11 @@ def same_server(name: str, known: Collection[str]) -> str | None:
     """The known server that a name stands for: ``store-replica-2`` and ``Replica2`` for ``replica-2``."""
     words = split_words(name)
     alike = [other for other in known if (own := split_words(other)) and words[-len(own) :] == own]
-    return name if name in known else alike[0] if len(alike) == 1 else None
+    if name in known:
+        return name
+    if len(alike) == 1:
+        return alike[0]
+    return None
 
 
 def servers_of(trace: Trace) -> list[str]:

@@ -118,7 +118,8 @@ def _with_mapping(path: Path, mapping: MappingFile) -> list[Trace]:
     if not mapping.unwrap:
         needs_sources = _names_files(mapping) and len(unwrap(path).sources) > 1
         forms.insert(len(forms) if needs_sources else 0, partial(_as_it_is, mapping=mapping))
-    if len(head := head_of(path)) >= HEAD:
+    head = head_of(path)
+    if len(head) >= HEAD:
         start = MemoryPath.of_file(Path(path, "start"), head[: head.rfind(b"\n") + 1])
         scores = [_score(outcome) for outcome in try_each([partial(form, start) for form in forms])]
         forms = [forms[scores.index(max(scores))]] if max(scores)[0] else forms

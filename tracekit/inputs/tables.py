@@ -54,7 +54,8 @@ def is_trace(path: Path) -> bool:
 
 def is_declared(path: Path) -> bool:
     """Whether a file of any kind says that it is a trace."""
-    if not (head := head_of(path)).startswith(MAGIC):
+    head = head_of(path)
+    if not head.startswith(MAGIC):
         return b"tracekit." in head
     with open_parquet(path) as file:
         return b"tracekit.version" in (file.schema_arrow.metadata or {})

@@ -53,7 +53,12 @@ def assign_slots(first_edge: Array, tails: Array, first_read: Array, reads: Arra
         edges = first_edge[v + 1] - first_edge[v]
         own_reads = first_read[v + 1] - first_read[v]
         for i in range(-1, edges + own_reads):
-            u = v if i < 0 else tails[first_edge[v] + i] if i < edges else reads[first_read[v] + i - edges, 1]
+            if i < 0:
+                u = v
+            elif i < edges:
+                u = tails[first_edge[v] + i]
+            else:
+                u = reads[first_read[v] + i - edges, 1]
             if 0 <= u <= v and until[u] >> 1 == v:
                 free[vacant] = slot_out[u]
                 until[u] = -1

@@ -288,7 +288,10 @@ def separate(parent: Int64, role_out: Int8) -> int:
         if at >= 0 and role_out[at] == ROOT:
             role = ROOT
         # Roles alternate down the chain, starting with the opposite of the error that it hangs from.
-        role = (CONSEQUENCE if role == ROOT else ROOT) if depth % 2 == 1 else role
+        if depth % 2 == 1:
+            role = CONSEQUENCE if role == ROOT else ROOT
+        else:
+            role = role
         at = i
         while depth > 0:
             role_out[at] = role

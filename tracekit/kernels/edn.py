@@ -128,7 +128,12 @@ def skip_form(text: Array, i: int, end: int, json: int, stack: Array) -> int:
         elif c == 35 and not json:
             # A tag or a discard belongs to the form that follows it. In #{ only the brace matters here.
             brace = i + 1 < end and text[i + 1] == 123
-            i = i + 1 if brace else (i + 2 if i + 1 < end and text[i + 1] == 95 else skip_atom(text, i, end, json))
+            if brace:
+                i = i + 1
+            elif i + 1 < end and text[i + 1] == 95:
+                i = i + 2
+            else:
+                i = skip_atom(text, i, end, json)
             continue
         elif c == 92 and not json:
             i = skip_atom(text, min(i + 1, end - 1), end, json)
@@ -391,7 +396,12 @@ def code_unit(text: Array, i: int, end: int) -> int:
     number = 0
     for at in range(i + 2, i + 6):
         c = int(text[at])
-        digit = c - 48 if 48 <= c <= 57 else (c | 32) - 87 if 97 <= c | 32 <= 102 else -1
+        if 48 <= c <= 57:
+            digit = c - 48
+        elif 97 <= c | 32 <= 102:
+            digit = (c | 32) - 87
+        else:
+            digit = -1
         number = number * 16 + digit if number >= 0 and digit >= 0 else -1
     return number
 
@@ -402,7 +412,12 @@ def write_character(character: int, out: Array, o: int) -> int:
     if character < 0x80:
         out[o] = character
         return o + 1
-    following = 1 if character < 0x800 else 2 if character < 0x10000 else 3
+    if character < 0x800:
+        following = 1
+    elif character < 0x10000:
+        following = 2
+    else:
+        following = 3
     out[o] = (0xFF80 >> following & 0xFF) | character >> 6 * following
     for k in range(1, following + 1):
         out[o + k] = 0x80 | (character >> 6 * (following - k) & 0x3F)
@@ -636,14 +651,24 @@ def write_value(
         if is_key or inside == SET:
             marks[marked, 0] = o
             marked += 1
-        inside = VALUE_NEXT if is_key else KEY_NEXT if inside == VALUE_NEXT else inside
+        if is_key:
+            inside = VALUE_NEXT
+        elif inside == VALUE_NEXT:
+            inside = KEY_NEXT
+        else:
+            inside = inside
         is_set = c == 35 and not json and i + 1 < end and text[i + 1] == 123
         if c == 91 or c == 123 or is_set or (c == 40 and not json):
             if is_key or depth == MAX_DEPTH:
                 return -1
             stack[depth] = first << 10 | inside << 8 | (125 if is_set else 41 if c == 40 else c + 2)
             out[o] = 123 if c == 123 else 91
-            inside = SET if is_set else KEY_NEXT if c == 123 else VECTOR
+            if is_set:
+                inside = SET
+            elif c == 123:
+                inside = KEY_NEXT
+            else:
+                inside = VECTOR
             first = marked
             o = o + 1
             i = i + 1 + is_set

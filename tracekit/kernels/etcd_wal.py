@@ -105,7 +105,12 @@ def decode(data: bytes, table: Array, out: Array) -> tuple[int, int, int]:
             term = 0
             index = second
             value = first if kind == METADATA else stated
-        in_place = kind == CHECKSUM if count == 0 else kind == METADATA if count == 1 else min(term, index) >= 0
+        if count == 0:
+            in_place = kind == CHECKSUM
+        elif count == 1:
+            in_place = kind == METADATA
+        else:
+            in_place = min(term, index) >= 0
         if not (framed and valid and in_place and computed == stated):
             break
         if count > 1 and kind not in (ENTRY, STATE, SNAPSHOT):

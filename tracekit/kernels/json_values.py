@@ -118,7 +118,12 @@ def scalar_at(text: Array, i: int, end: int) -> tuple[int, int, int]:
     word = 0
     for at in range(i, i + size):
         word = word << 8 | byte(text, at, end)
-    kind = NULL if word == 0x6E756C6C else BOOL if word == 0x74727565 or word == 0x66616C7365 else REFUSED
+    if word == 0x6E756C6C:
+        kind = NULL
+    elif word == 0x74727565 or word == 0x66616C7365:
+        kind = BOOL
+    else:
+        kind = REFUSED
     return i + size, kind, int(c == 116)
 
 

@@ -234,7 +234,12 @@ def one_change(
         term = changes[k, LAST_TERM]
         another = index > depth or not has_entry(nodes, tip, floor, index, term)
         if old >= 0:
-            agrees = -1 if another else 1 if index == depth else 0
+            if another:
+                agrees = -1
+            elif index == depth:
+                agrees = 1
+            else:
+                agrees = 0
         if not another and index < depth:
             tip = ancestor(nodes, tip, index)
             if nodes[tip, DEPTH] != index:
@@ -256,7 +261,12 @@ def one_change(
             count = max(count, tip + 1)
     if start >= 1:
         if old >= 0 and not installs:
-            agrees = 1 if start == depth + 1 else -1 if start > depth else 0
+            if start == depth + 1:
+                agrees = 1
+            elif start > depth:
+                agrees = -1
+            else:
+                agrees = 0
         if start == 1:
             tip = ROOT
             floor = 1

@@ -116,7 +116,8 @@ class Blanks:
         f = columns["f"].codes + 1
         stated, silent = (np.bincount(f[rows], minlength=f.max() + 1) for rows in (kinds.among(("ok",)), blank))
         others = []
-        if (odd := blank & (stated >= silent)[f]).any():
+        odd = blank & (stated >= silent)[f]
+        if odd.any():
             evidence = f"other calls report success, but {self._place(odd)} does not"
             changes = self.guesses.with_options("outcome", absent="info")
             others.append(
@@ -145,7 +146,8 @@ class Blanks:
         presence = self.presence[target]
         values = columns[target]
         blank = writes & ~values.present & (presence.applies | presence.passed_over)
-        if (swaps := writes & columns["f"].map(str.lower).among(("cas",))).any():
+        swaps = writes & columns["f"].map(str.lower).among(("cas",))
+        if swaps.any():
             blank |= (
                 swaps
                 & values.map(lambda pair: pair if isinstance(pair, list) and pair[-1:] == [None] else None).present
@@ -181,7 +183,8 @@ class Blanks:
         advice = f"if that means nil, add `nil = true` to `{target}` in {self.mapping.title}"
         lost = self._reject(silent & found, f"the result of the read was not captured; {advice}")
         silent &= ~found
-        if (odd := silent & presence.passed_over).any():
+        odd = silent & presence.passed_over
+        if odd.any():
             evidence = "has a value that `when` leaves out"
         elif stated.any():
             odd = silent

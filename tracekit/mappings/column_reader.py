@@ -290,7 +290,8 @@ def _fits(wanted: Type, values: Values) -> bool:
 
 
 def _integer(value: Any) -> int:
-    if (number := parse_integer(value)) is None:
+    number = parse_integer(value)
+    if number is None:
         raise ValueError(value)
     return number
 

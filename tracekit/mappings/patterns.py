@@ -252,7 +252,11 @@ def _for_python(token: re.Match[str]) -> str:
     if token["bytes"]:
         with suppress(UnicodeDecodeError):
             return bytes.fromhex(token[0].replace(r"\x", "")).decode()
-    return "(?P<" if token["named"] else token[0].replace("L", "a") if token["flags"] else token[0]
+    if token["named"]:
+        return "(?P<"
+    if token["flags"]:
+        return token[0].replace("L", "a")
+    return token[0]
 
 
 def _for_re2(tree: Any, names: dict[int, str]) -> Expression | None:
@@ -360,7 +364,11 @@ def _set_member(kind: Any, argument: Any) -> str:
         low, high = argument
         # A set that covers the bytes 0x80 to 0xff means every character outside of ASCII.
         return f"{_character(low)}-{_character(sys.maxunicode if low <= 0x80 and high == 0xFF else high)}"
-    return "^" if kind is op.NEGATE else _CATEGORIES[argument] if kind is op.CATEGORY else _character(argument)
+    if kind is op.NEGATE:
+        return "^"
+    if kind is op.CATEGORY:
+        return _CATEGORIES[argument]
+    return _character(argument)
 
 
 def _character(code: int) -> str:

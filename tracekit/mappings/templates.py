@@ -55,7 +55,11 @@ def compile_template(text: str, meaning: str, at: str = "") -> Template:
             value = {",...": f"(?:{_VALUE})(?:, ?{WORD})*", "...": ".+?"}.get(part["many"], _VALUE)
             return f"(?<{part['slot']}>{value})" if part["slot"] else f"(?:{value})"
         if part["any"]:  # never split a word: "locked ..." does not match "lockedOut"
-            return r"(?:\W.*)?" if part.end() == len(text) else r"\W(?:.*?\W)?" if part.start() else r"(?:.*?\W)?"
+            if part.end() == len(text):
+                return r"(?:\W.*)?"
+            if part.start():
+                return r"\W(?:.*?\W)?"
+            return r"(?:.*?\W)?"
         return r"\s+" if part["space"] else re.escape(part[0])
 
     return Template(text, meaning, compile_expression(rf"\A\s*{_PART.sub(translate, text)}\s*$", (), at))
@@ -85,7 +89,12 @@ def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str
     parts: dict[str, list[tuple[Int64, pa.Array]]] = {MEANING: []}
     for template in templates:
         fits = template.expression.found_in(unfitted) if len(left) else np.zeros(0, np.bool_)
-        fitted = unfitted if fits.all() else unfitted.filter(pa.array(fits)) if fits.any() else unfitted[:0]
+        if fits.all():
+            fitted = unfitted
+        elif fits.any():
+            fitted = unfitted.filter(pa.array(fits))
+        else:
+            fitted = unfitted[:0]
         if template.meaning:
             parts[MEANING].append((left[fits], pa.repeat(template.meaning, len(fitted))))
         if names := template.expression.groups:

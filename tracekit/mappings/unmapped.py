@@ -185,9 +185,11 @@ def _enter_vague(vague: Bool, events: Events, table: Table, mapping: MappingFile
 def _judge(chosen: Bool, table: Table, mapping: MappingFile, ledger: Ledger, lacking: Sequence[str] | None) -> None:
     """Has rows judged by their messages if templates exist for those, and otherwise as a whole."""
     unfitted = table.columns.get(UNFITTED, Values.absent(len(table)))
-    if len(rows := np.flatnonzero(chosen & unfitted.present)):
+    rows = np.flatnonzero(chosen & unfitted.present)
+    if len(rows):
         messages = table.column(list(mapping.layout.templates)[-1])
         models = messages.take(sample(np.flatnonzero(table.column(MEANING).present & messages.present))).texts()
         ledger.messages.append(Messages(table.lines[rows], unfitted.take(rows).texts(), models, lacking))
-    if len(rows := np.flatnonzero(chosen & ~unfitted.present)):
+    rows = np.flatnonzero(chosen & ~unfitted.present)
+    if len(rows):
         ledger.messages.append(Messages(table.lines[rows], table.texts_at(rows), pa.array([], pa.string()), lacking))

@@ -143,7 +143,8 @@ def _validate(
     compared: dict[str, bool] = {}
     for label, part in partition(list(actions), specification._per).items():
         search = Search(Schedule(part, windows), actions, budget)
-        if (contradiction := search.schedule.order()[1]) is not None:
+        contradiction = search.schedule.order()[1]
+        if contradiction is not None:
             why = Statement(
                 Why.CONTRADICTORY,
                 f"the time windows contradict the order of processes and messages near {contradiction}",
@@ -157,7 +158,8 @@ def _validate(
             return
         if not conforms:
             findings.add_violation(partial(describe_dead_end, execution, label, search))
-    if (absent := [field for field, seen in compared.items() if not seen]) and findings.result:
+    absent = [field for field, seen in compared.items() if not seen]
+    if absent and findings.result:
         findings.note(
             reasons=[
                 Statement(Why.FIELD_MISSING, f"recorded() names {listed(absent)}, which none of its events records")

@@ -220,9 +220,12 @@ class Binder:
         kind = _kind(column)
         if value is None and not ordered:
             return ~states.known if operator == "==" else states.known
-        fits = (
-            isinstance(value, bool) if kind == "bool" else isinstance(value, str) if kind == "text" else _number(value)
-        )
+        if kind == "bool":
+            fits = isinstance(value, bool)
+        elif kind == "text":
+            fits = isinstance(value, str)
+        else:
+            fits = _number(value)
         if value is None or not fits or (ordered and kind != "number"):
             wanted = {"text": "== or != with a string", "bool": "== or != with True or False"}.get(
                 kind, "a number below 2^63"
@@ -295,7 +298,12 @@ def _combine(parts: Sequence[Condition], every: bool) -> Condition:
     for part in parts:
         if isinstance(part, Local):
             old = merged.get(part.process)
-            merged[part.process] = part.truth if old is None else old & part.truth if every else old | part.truth
+            if old is None:
+                merged[part.process] = part.truth
+            elif every:
+                merged[part.process] = old & part.truth
+            else:
+                merged[part.process] = old | part.truth
         else:
             rest.append(part)
     all_parts = (*(Local(p, truth) for p, truth in merged.items()), *rest)

@@ -57,7 +57,8 @@ def episodes(trace: Trace, rows: Sequence[int]) -> list[Episode]:
             process = trace.processes[trace.process[row]]
             begins = name == "crash"
             state = "crash"
-        if (earlier := pending.pop((process, state), None)) is not None:
+        earlier = pending.pop((process, state), None)
+        if earlier is not None:
             paired[earlier] = replace(paired[earlier], end=row)
         if begins:
             pending[process, state] = len(paired)

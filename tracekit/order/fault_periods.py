@@ -61,7 +61,8 @@ def _lasting(paired: Sequence[Episode]) -> list[Episode]:
     pending: dict[str, int] = {}
     for episode in paired:
         if episode.name in enders:
-            if (place := pending.pop(enders[episode.name], None)) is not None:
+            place = pending.pop(enders[episode.name], None)
+            if place is not None:
                 lasting[place] = replace(lasting[place], end=episode.start)
         elif episode.name in enders.values():
             if episode.name not in pending:

@@ -40,9 +40,11 @@ def find_possible_copies(trace: Trace, rows: Int64, before: Int64) -> Int64:
     Different message ids show that they are different sends. The parameters are those of `find_copies`.
     """
     is_possible = _are_alike(trace, rows, before)
-    if (peer := trace.get("peer")) is not None:
+    peer = trace.get("peer")
+    if peer is not None:
         is_possible &= ~(peer.has(rows) & peer.has(before))
-    if (message := trace.get("message")) is not None:
+    message = trace.get("message")
+    if message is not None:
         is_possible &= ~message.differs(rows, before)
     return rows[is_possible]
 
@@ -50,7 +52,8 @@ def find_possible_copies(trace: Trace, rows: Int64, before: Int64) -> Int64:
 def _are_alike(trace: Trace, rows: Int64, others: Int64) -> Bool:
     """Whether each row and its counterpart are sends with the same name, or without one."""
     are_alike: Bool = (trace.kind[rows] == Kind.SEND) & (trace.kind[others] == Kind.SEND)
-    if (name := trace.get("name")) is not None:
+    name = trace.get("name")
+    if name is not None:
         are_alike &= (name.has(rows) == name.has(others)) & ~name.differs(rows, others)
     return are_alike
 

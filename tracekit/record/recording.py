@@ -149,7 +149,8 @@ def _clean_up(plan: Plan, targets: Sequence[Target], history: History, say: Call
     with uninterrupted():
         deadline = time.monotonic() + CLEAN_UP_S
         for target, task in [(target, Task(partial(delete, target))) for target in targets]:
-            if problem := task.result() if task.wait(max(deadline - time.monotonic(), 0)) else "timed out":
+            problem = task.result() if task.wait(max(deadline - time.monotonic(), 0)) else "timed out"
+            if problem:
                 say(f"the keys {history.prefix}* may remain on {without_passwords(target.endpoint)}: {problem}")
 
 

@@ -79,7 +79,8 @@ class Divergence:
     @property
     def explanation(self) -> str:
         """The first difference in words, or an empty string if there is none."""
-        if (fork := self.first) is None:
+        fork = self.first
+        if fork is None:
             return ""
         next_events = [
             f"In {name}: {event.text if event else 'no more events'}."

@@ -26,7 +26,12 @@ def listing(execution: Execution, rows: Rows) -> str:
     width = max((len(clean(trace.event(row))) for row in order[:SHOWN].tolist()), default=0) + 2
     lines = []
     for row in order[:SHOWN].tolist():
-        time = "" if times is None else f"{times.values[row]:>10,.3f} s  " if times.present[row] else " " * 14
+        if times is None:
+            time = ""
+        elif times.present[row]:
+            time = f"{times.values[row]:>10,.3f} s  "
+        else:
+            time = " " * 14
         text = execution.text(row)
         end = ends[row]
         if end != row:

@@ -117,7 +117,12 @@ def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: boo
         short = _healthy(result, [blocks[0], without_sizes], closing, width)
         return short if len(short.splitlines()) <= HEALTHY_LINES else full
     also = _labelled_block("HOLDS", [name_held(result, with_sizes=True)], width) if holds and not result else ""
-    room = 2 if brief else NOTABLE_LINES if result.verdict is Verdict.VIOLATED else 3 * NOTABLE_LINES
+    if brief:
+        room = 2
+    elif result.verdict is Verdict.VIOLATED:
+        room = NOTABLE_LINES
+    else:
+        room = 3 * NOTABLE_LINES
     blocks += requests
     blocks.append("\n".join(filter(None, [also, _notable_block(result, width, room), *closing])))
     return "\n\n".join(filter(None, blocks))
@@ -234,7 +239,8 @@ def _assumptions_block(result: RunResult, verbose: bool, width: int) -> str:
     if result.cuts:
         blocks.append(_labelled_block("PARTS", describe_cuts(result), width))
     told = {violation.broken_assumption for violation in result.violations}
-    if broken := [one for one in result.broken_assumptions if verbose or not any(one in sentence for sentence in told)]:
+    broken = [one for one in result.broken_assumptions if verbose or not any(one in sentence for sentence in told)]
+    if broken:
         blocks.append(_labelled_block("BROKEN", [" ".join(map(as_sentence, broken))], width))
     assumptions = "; ".join(_assumptions(result, verbose, is_quiet))
     blocks.append(_labelled_block("ASSUMES", [assumptions or "nothing beyond what is recorded or declared"], width))
@@ -300,7 +306,12 @@ def _violated_block(check: CheckResult, style: Style, width: int, shown: int) ->
     hidden = check.violations_total - min(shown, len(check.violations))
     if hidden > 0:
         listed = len(check.violations)
-        which = f"{listed - shown} of them" if listed < check.violations_total else "them" if hidden > 1 else "it"
+        if listed < check.violations_total:
+            which = f"{listed - shown} of them"
+        elif hidden > 1:
+            which = "them"
+        else:
+            which = "it"
         listed_ones = f"; -v shows {which}" if shown < listed else ""
         examined = extent([check])
         number = f"{hidden:,} more" if listed else count(hidden, "violation")

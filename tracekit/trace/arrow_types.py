@@ -36,7 +36,8 @@ def needs_conversion(name: str, kind: pa.DataType) -> bool:
 def as_field(name: str, array: pa.Array) -> pa.Array:
     """Returns a column in the type that the schema gives its name, if no value changes by that."""
     array = plain(array)
-    if (wanted := _wanted(name, array.type)) is not None:
+    wanted = _wanted(name, array.type)
+    if wanted is not None:
         with suppress(pa.ArrowException):
             return _without_nan(array).cast(wanted)
     return array

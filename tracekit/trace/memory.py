@@ -134,7 +134,8 @@ def save_address_space() -> None:
     if _soft_limit("RLIMIT_AS") < sys.maxsize:
         _tune_allocator(M_ARENA_MAX, 1)
     for option, name, least in (("-v", "RLIMIT_AS", MINIMUM + RESERVED), ("-d", "RLIMIT_DATA", MINIMUM // 2)):
-        if (limit := _soft_limit(name)) < least:
+        limit = _soft_limit(name)
+        if limit < least:
             error = too_large(f"ulimit {option}", f"a limit of {limit / 1e6:,.0f} MB")
             error.want = f"at least {least / 1e6:,.0f} MB"
             raise error

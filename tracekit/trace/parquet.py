@@ -91,7 +91,8 @@ def _limit_strings(file: SharedFile, place: str) -> None:
 
     size = 0
     room = installed() // 2
-    if (stored := _stored_bytes(file)) > room:
+    stored = _stored_bytes(file)
+    if stored > room:
         raise too_large(place, f"{stored / 1e6:,.0f} MB after decompression")
     if stored * file.metadata.num_rows <= room:
         return

@@ -34,7 +34,8 @@ def without_repetitions(trace: Trace) -> Trace:
 def _without_repetitions(trace: Trace) -> Trace:
     if len(trace) < 2:
         return trace
-    if (place := _recorded_place(trace)) is not None:
+    place = _recorded_place(trace)
+    if place is not None:
         return _without(trace, equal_rows(trace, _sharing(trace, place))[1])
     if trace.run.repeats == "keep":
         return trace
@@ -61,7 +62,8 @@ def declare_repeats(trace: Trace, repeats: str) -> Trace:
     if guess is None:
         return trace
     if repeats == "drop":  # A log that is read in pieces cannot be read again, so its doubt stays.
-        return reread() if (reread := guess.alternatives[0].reread) else trace
+        reread = guess.alternatives[0].reread
+        return reread() if reread else trace
     return replace(trace, inferred=tuple(phrase for phrase in trace.inferred if phrase != guess))
 
 
@@ -107,7 +109,8 @@ def equal_rows(trace: Trace, pairs: Pairs) -> Pairs:
     first, again = pairs
     same = (trace.process[first] == trace.process[again]) & (trace.kind[first] == trace.kind[again])
     same &= trace.kind[first] != Kind.FAULT
-    if (line := trace.get("line")) is not None:
+    line = trace.get("line")
+    if line is not None:
         same &= (line.values[first] != line.values[again]) | ~line.has(first)
     for name in sorted(trace.columns.keys() - _made_up(trace), key=lambda name: "time" not in name):
         first = first[same]
@@ -158,7 +161,8 @@ def _with_distant_repeats(trace: Trace, order: Int64, time: Column, pairs: Pairs
     again = np.append(pairs[1], again[new])
     before = np.empty(len(trace), np.int64)
     before[order] = np.roll(order, 1)
-    line = column.values if (column := trace.get("line")) is not None else np.arange(len(trace))
+    column = trace.get("line")
+    line = column.values if column is not None else np.arange(len(trace))
     between = line[before[again]]
     adjacent = (between == line[first]) | ((between == line[again]) & isin(before[again], again))
     return again, adjacent
@@ -168,7 +172,8 @@ def _fingerprints(trace: Trace) -> Int64:
     """A number for each row. Equal rows have the same, so sorting by it makes them neighbors."""
     mixed = trace.kind.astype(np.int64)
     for name in sorted(trace.columns.keys() - _made_up(trace)):
-        if (column := trace.get(name)) is not None and column.values.dtype.kind != "f":
+        column = trace.get(name)
+        if column is not None and column.values.dtype.kind != "f":
             mixed = mixed * 1_000_003 + np.where(column.present, column.values, -1)
     return mixed >> 1
 

@@ -415,7 +415,9 @@ class Trace:
         number = None if line is None else line.at(row)
         if place is None and number is None:
             return None
-        return str(place) if number is None else f"{place if place is not None else self.path or 'line'}:{number}"
+        if number is None:
+            return str(place)
+        return f"{place if place is not None else self.path or 'line'}:{number}"
 
     def place(self, row: int) -> str:
         """Returns an event's source, or else its row in the file, such as ``row 912``."""

@@ -62,10 +62,20 @@ def describe_step(f: str, key: str, value: str, answered: bool = True, beside: S
     beside: the elements or lists that a long list is compared with, so that shortening keeps what matters.
     """
     meaning = meaning_of(f)
-    key = "all keys" if (key, meaning) == ("null", "scan") else f"key {key}" if key.isdigit() else _shorten(key)
+    if (key, meaning) == ("null", "scan"):
+        key = "all keys"
+    elif key.isdigit():
+        key = f"key {key}"
+    else:
+        key = _shorten(key)
     if meaning in ("read", "scan") and not answered:
         return f"{'read' if meaning == 'read' else 'scanned'} {key}"
-    value = _shorten(value, beside) if value != "null" else "1" if meaning == "increment" else "nil"
+    if value != "null":
+        value = _shorten(value, beside)
+    elif meaning == "increment":
+        value = "1"
+    else:
+        value = "nil"
     return STEPS.get(meaning, "{f} {key} {value}").format(f=_shorten(f), key=key, value=value)
 
 

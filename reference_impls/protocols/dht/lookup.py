@@ -43,7 +43,12 @@ class Lookups(Procedures):
         failed: tuple[Peer, ...] = ()
         hop: Peer | None = None
         for _ in range(TRIES):
-            host = hop.host if hop else self.name if self._members else self.random.choice(self.others)
+            if hop:
+                host = hop.host
+            elif self._members:
+                host = self.name
+            else:
+                host = self.random.choice(self.others)
             step = yield Ask(host, Find(hop.position if hop else None, position, failed))
             if step is not None and step.successors:
                 result: Route = step

@@ -71,7 +71,8 @@ class StoreNode:
         return self._flush()
 
     def _serve(self, caller: str, call: Read | Prepare | Finish) -> None:
-        if (outcome := self.shard.serve(call)) is None:
+        outcome = self.shard.serve(call)
+        if outcome is None:
             self.waiting[call] = caller
         else:
             self.effects.append(Send(caller, outcome))

@@ -45,7 +45,8 @@ def rotate(path, compress=False):
     """Does what logrotate does, except that it creates no new file."""
     for number in (3, 2, 1):
         for suffix in ("", ".gz"):
-            if (old := path.with_name(f"{path.name}.{number}{suffix}")).exists():
+            old = path.with_name(f"{path.name}.{number}{suffix}")
+            if old.exists():
                 old.rename(path.with_name(f"{path.name}.{number + 1}{suffix}"))
     rotated = path.rename(path.with_name(f"{path.name}.1"))
     if compress:

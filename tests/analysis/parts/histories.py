@@ -49,7 +49,8 @@ def history(seed, operations=120, **fixed):
         client = draw.randrange(len(names))
         if late and draw.random() < 0.1:
             apply(late.pop(0))
-        if (call := calls.get(client)) is None and begun < operations:
+        call = calls.get(client)
+        if call is None and begun < operations:
             begun += 1
             key = draw.randrange(how["keys"])
             new = draw.randint(1, how["values"]) if how["values"] else begun

@@ -105,7 +105,8 @@ def test_a_table_in_many_files(name, recordings, monkeypatch, capsys):
     table = pq.read_table(recordings("register-1000-broken.parquet"))
     table = table.replace_schema_metadata(None) if "=" in name else table
     for number, start in enumerate(range(0, len(table), 5000)):
-        (file := Path("run", name.format(number))).parent.mkdir(parents=True, exist_ok=True)
+        file = Path("run", name.format(number))
+        file.parent.mkdir(parents=True, exist_ok=True)
         pq.write_table(table.slice(start, 5000), file)
     assert assert_same_in_parts(monkeypatch, capsys, "run")["verdict"] == "violated"
 

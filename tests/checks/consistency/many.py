@@ -57,8 +57,18 @@ def draw(family: Family, rng: random.Random) -> list[Op]:
         assert start is not None
         outcome = rng.choice(("ok", "ok", "ok", "ok", "info", "fail"))
         end = None if outcome == "info" and rng.random() < 0.5 else start + rng.randint(0, longest)
-        value = rng.choice((None, *values)) if f == "read" else 100 + number if family.unique else rng.choice(values)
-        argument = None if f == "read" else [rng.choice((None, *values)), value] if f == "cas" else value
+        if f == "read":
+            value = rng.choice((None, *values))
+        elif family.unique:
+            value = 100 + number
+        else:
+            value = rng.choice(values)
+        if f == "read":
+            argument = None
+        elif f == "cas":
+            argument = [rng.choice((None, *values)), value]
+        else:
+            argument = value
         lost = end is not None and rng.random() < 0.05
         ops.append(Op(f, argument, value if f == "read" else None, outcome, None if lost else start, end))
     return ops

@@ -70,7 +70,12 @@ def draw(rng: random.Random, most: int, unique: bool = True) -> Calls:
         if f == "w":
             values[key].append(value)
     for session, f, key, value, outcome in shape:
-        answer = value if f == "w" else 99 if rng.random() < 0.03 else rng.choice(values[key])
+        if f == "w":
+            answer = value
+        elif rng.random() < 0.03:
+            answer = 99
+        else:
+            answer = rng.choice(values[key])
         out[session].append(Call(f, key, answer, outcome))
     # Who goes on after an operation was told that it has no answer.
     return [[c._replace(outcome="info") if c.outcome == "lost" else c for c in own[:-1]] + own[-1:] for own in out]
@@ -136,7 +141,12 @@ def eventual_problem(names: tuple[str, ...], rng: random.Random, tally: Tally) -
     execution = Execution(builder.build())
     found = checks()[name].run(execution, execution.options)
     agreed = converged(history)
-    wanted = Verdict.UNKNOWN if agreed is None else Verdict.HOLDS if agreed else Verdict.VIOLATED
+    if agreed is None:
+        wanted = Verdict.UNKNOWN
+    elif agreed:
+        wanted = Verdict.HOLDS
+    else:
+        wanted = Verdict.VIOLATED
     tally[name, str(found.verdict)] += 1
     return "" if found.verdict is wanted else f"{name}: {found.verdict} {found.reasons}, wanted {wanted}\n{history}"
 
@@ -163,7 +173,12 @@ def strong_problem(names: tuple[str, ...], rng: random.Random, tally: Tally) -> 
     execution = Execution(builder.build())
     found = checks()[name].run(execution, execution.options)
     same = states_converge(rows)
-    wanted = Verdict.UNKNOWN if same is None else Verdict.HOLDS if same else Verdict.VIOLATED
+    if same is None:
+        wanted = Verdict.UNKNOWN
+    elif same:
+        wanted = Verdict.HOLDS
+    else:
+        wanted = Verdict.VIOLATED
     tally[name, str(found.verdict)] += 1
     return "" if found.verdict is wanted else f"{name}: {found.verdict} {found.reasons}, wanted {wanted}\n{rows}"
 

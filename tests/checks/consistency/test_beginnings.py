@@ -33,9 +33,12 @@ def registers(rng: random.Random) -> list[Op]:
         f = rng.choice(("read", "read", "write", "cas"))
         start = rng.randint(0, 9)
         value = rng.choice((None, 1, 2, 3))
-        argument = (
-            None if f == "read" else [rng.choice((1, 2, 3)), value] if f == "cas" else rng.choice((value, number + 5))
-        )
+        if f == "read":
+            argument = None
+        elif f == "cas":
+            argument = [rng.choice((1, 2, 3)), value]
+        else:
+            argument = rng.choice((value, number + 5))
         ops.append(Op(f, argument, value if f == "read" else None, "ok", start, start + rng.randint(0, 4)))
     return ops
 

@@ -136,6 +136,11 @@ def test_reads_from_by_its_definition(sessions: list[list[Op]], turns: list[int]
         if op.value is None:
             assert found.source[entry] == INITIAL
         else:
-            wanted = AMBIGUOUS if len(writers) > 1 else writers[0] if writers else UNWRITTEN
+            if len(writers) > 1:
+                wanted = AMBIGUOUS
+            elif writers:
+                wanted = writers[0]
+            else:
+                wanted = UNWRITTEN
             assert found.source[entry] == wanted
     assert np.array_equal(np.sort(found.operation), np.unique(found.operation))

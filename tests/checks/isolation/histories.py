@@ -91,7 +91,8 @@ def _falsify(random: Random, history: list[Txn]) -> None:
     reads = [(txn, at) for txn in history for at, step in enumerate(txn.steps) if step[0] == "r"]
     for txn, at in random.sample(reads, min(len(reads), 1)):
         key = txn.steps[at][1]
-        if changes := [step for other in history for step in other.steps if step[0] != "r" and step[1] == key]:
+        changes = [step for other in history for step in other.steps if step[0] != "r" and step[1] == key]
+        if changes:
             values = [step[2] for step in changes] + random.choice([[]] * 8 + [[99], [changes[0][2]]])
             some = random.sample(values, random.randint(0, len(values)))
             txn.steps[at] = ("r", key, some if changes[0][0] == "append" else some[0] if some else None)

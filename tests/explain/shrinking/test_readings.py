@@ -44,7 +44,10 @@ RUNS = {
 def ranks(file, field):
     trace = tracekit.read_trace(file)
     numbers = [trace.fields(row)[field] for row in range(len(trace))]
-    numbers = [max(one.values() if isinstance(one, dict) else one) for one in numbers] if field == "vclock" else numbers
+    if field == "vclock":
+        numbers = [max(one.values() if isinstance(one, dict) else one) for one in numbers]
+    else:
+        numbers = numbers
     return [sorted(numbers).index(number) for number in numbers]
 
 

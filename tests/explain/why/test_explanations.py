@@ -61,7 +61,8 @@ def check_sentences(explanation: Explanation, this: int, ops: list[Op], order: l
     assert shown == [one for one in order if one in shown]
     for sentence in explanation.sentences:
         understood += 1
-        if m := re.match(rf"In one order .*? sees {NAME}, so the register is (\S+?)(?: and not (\S+))?\.$", sentence):
+        m = re.match(rf"In one order .*? sees {NAME}, so the register is (\S+?)(?: and not (\S+))?\.$", sentence)
+        if m:
             source = number(m[1])
             between = order[order.index(source) + 1 : order.index(this)]
             assert all(ops[one].f == "read" or ops[one].outcome == "fail" for one in between)

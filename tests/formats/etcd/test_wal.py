@@ -118,7 +118,8 @@ def announcement(member: int, name: str) -> bytes:
 def test_folders_of_one_cluster_are_one_run(announced: bool, tmp_path: Path) -> None:
     names = [announcement(10, "ten"), announcement(11, "eleven")] if announced else [b"a", b"b"]
     for member in (10, 11):
-        (folder := tmp_path / str(member) / "member" / "wal").mkdir(parents=True)
+        folder = tmp_path / str(member) / "member" / "wal"
+        folder.mkdir(parents=True)
         entries = [entry(1, index, command) for index, command in enumerate([*names, b"put %d" % member], 1)]
         written(folder / "0.wal", frames([*header(member), *entries, state(1, 0, 3)]))
     result = tracekit.analyze([tmp_path / "10", tmp_path / "11"])

@@ -138,7 +138,8 @@ def test_a_stack_is_not_read_as_a_queue() -> None:
 @pytest.mark.parametrize(("put", "get"), [("stash", "peek_at"), ("SET", "peek_at"), ("stash", "GET")])
 def test_unknown_calls_lead_to_a_line_of_values(put: str, get: str) -> None:
     calls = [f"a,{put},x,1,1,2", f"a,{put},x,2,3,4", f"b,{get},x,1,5,6"]
-    output = run(command := f"analyze {drafted('log', ['client,op,key,value,start,end', *calls])}")
+    command = f"analyze {drafted('log', ['client,op,key,value,start,end', *calls])}"
+    output = run(command)
     assert (
         "exit 3" in output
         and "in log.toml, map each call under the `values` of `f`" in output

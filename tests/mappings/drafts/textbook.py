@@ -129,7 +129,10 @@ NAMES = ("alice", "bob", "carol")
 
 @style(clocks, VECTOR, "{p}.jsonl")
 def vector_map_without_ids(e):
-    ends = {} if e.peer is None else {"to" if e.kind == "send" else "from": NAMES[e.peer]}
+    if e.peer is None:
+        ends = {}
+    else:
+        ends = {"to" if e.kind == "send" else "from": NAMES[e.peer]}
     clock = {name: n for name, n in zip(NAMES, e.vector, strict=True) if n}
     return {"time": f"2026-03-01T{at(e.ms)}Z", "host": NAMES[e.p], "event": e.kind, **ends, "timestamp": clock}
 

@@ -48,7 +48,11 @@ class Call:
     @property
     def text(self) -> str | None:
         """The value as a log would print it, without quotes."""
-        return None if self.value is None else self.value if isinstance(self.value, str) else json.dumps(self.value)
+        if self.value is None:
+            return None
+        if isinstance(self.value, str):
+            return self.value
+        return json.dumps(self.value)
 
 
 @immutable

@@ -54,7 +54,8 @@ def _stale_reads(execution: Execution) -> tuple[Int64, Int64]:
 def _servers(execution: Execution, invokes: Int64, completions: Int64) -> tuple[list[str], Int64]:
     """Some names, and for each read the index of its server among them, or -1."""
     trace = execution.trace
-    if (column := trace.get("replica.server")) is not None and column.texts is not None:
+    column = trace.get("replica.server")
+    if column is not None and column.texts is not None:
         return column.texts.to_pylist(), column.values[completions].astype(np.int64)
     order = execution.happens_before
     index = execution.program_order.index

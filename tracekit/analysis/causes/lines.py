@@ -141,7 +141,8 @@ class Lines:
         return lines
 
     def _with_request_id(self, call: Call) -> Iterator[Sighting]:
-        if (request := self._request_id(call)) is not None:
+        request = self._request_id(call)
+        if request is not None:
             is_short = len(request) < 8  # It could be any other number.
             for one in self._with(call, request):
                 named = REQUEST.search(one.event.text)
@@ -206,7 +207,8 @@ class Lines:
             number = int(found.numbers[row])
             header, message = split_header(line)
             stage = stage_of(message, [*filter(None, (call.key, call.text)), *self._servers])
-            if (server := self.find_speaker(found.path, header, message, stage)) is None:
+            server = self.find_speaker(found.path, header, message, stage)
+            if server is None:
                 continue
             time = int(found.times[row]) + offset
             is_timed = found.times[row] != 0 and call.end is not None and abs(time - call.end) < MAX_APART_NS
@@ -223,7 +225,8 @@ class Lines:
             return own
         labels = [] if stage is Stage.SENT and not PEER.search(message) else SPEAKER.findall(message)
         named = (same_server(name, self._servers) for name in (*header, *labels, message.partition(" ")[0]))
-        if server := next((name for name in named if name and name not in self._owners.values()), None):
+        server = next((name for name in named if name and name not in self._owners.values()), None)
+        if server:
             return server
         if path in self._owners:
             return header[0] if header and len(self._owners) == 1 else name_of_file(path)

@@ -235,8 +235,16 @@ class _Story:
         """``14 ms ``: the time between a record and the read, or nothing if it is unknown or zero."""
         is_own = self.served is not None and self.served.log == one.log
         is_after = self._order(one) is Order.AFTER
-        read = self.served.time if self.served and is_own else self.miss.read.end if is_after else self.miss.read.start
-        gap = 0 if read is None or one.time is None else (one.time - read) * (1 if is_after else -1)
+        if self.served and is_own:
+            read = self.served.time
+        elif is_after:
+            read = self.miss.read.end
+        else:
+            read = self.miss.read.start
+        if read is None or one.time is None:
+            gap = 0
+        else:
+            gap = (one.time - read) * (1 if is_after else -1)
         return f"{duration(gap)} " if gap > 0 else ""
 
     # Steps
@@ -263,7 +271,12 @@ class _Story:
         """Adds the send that brought the write to the server. Returns a sentence about how long it took, or nothing."""
         sends = [one for one in everywhere if one.stage is Stage.SENT and one.peer == self.server]
         sends = [one for one in sends if one.message == arrival.message or None in (one.message, arrival.message)]
-        send = sends[0] if len(sends) == 1 else source.carrier(arrival) if isinstance(source, Events) else None
+        if len(sends) == 1:
+            send = sends[0]
+        elif isinstance(source, Events):
+            send = source.carrier(arrival)
+        else:
+            send = None
         if send is None or send.server == self.server:
             return ""
         is_after_read = self._is_sent_after_read(send)

@@ -196,7 +196,8 @@ class Backlog:
         count = len(self)
         numbers = {log.name: number for number, log in enumerate(self._read)}
         for name in logs:
-            if (frontier := self.frontiers[name]) == LATEST:
+            frontier = self.frontiers[name]
+            if frontier == LATEST:
                 continue
             limit = max(EARLIEST, frontier - margin)
             first = int(self.moment.searchsorted(limit))

@@ -135,7 +135,8 @@ class Checker:
             return
         times = readings(rows, clock)
         for group, merged in violated:
-            if len(late := np.flatnonzero((times > EARLIEST) & (times < merged.moments[0]) & group.cut.rows(rows))):
+            late = np.flatnonzero((times > EARLIEST) & (times < merged.moments[0]) & group.cut.rows(rows))
+            if len(late):
                 why = f"{rows.event(int(late[0]))} happened earlier than the violation but was logged later"
                 merged.excuse(Statement(Why.ORDER_UNKNOWN, why))
 

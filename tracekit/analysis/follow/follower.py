@@ -155,7 +155,8 @@ class Follower:
     def _receive(self, arrivals: dict[str, Arrival]) -> None:
         is_first = False
         for log in self.logs:
-            if (arrival := arrivals.pop(log.name, None)) is not None:
+            arrival = arrivals.pop(log.name, None)
+            if arrival is not None:
                 is_first |= arrival.position is not None and (log.position is None or not log.events)
                 self.checker.receive(log, arrival)
                 self._is_saved &= arrival.position is None
@@ -210,7 +211,8 @@ class Follower:
     def _print(self, violations: Iterable[Violation]) -> None:
         printed = self.checker.progress.printed
         for violation in in_causal_order(violations):
-            if (id := id_of(violation)) not in printed:
+            id = id_of(violation)
+            if id not in printed:
                 self.display.violation(violation, id)
                 printed[id] = violation.check
                 self._save_due = min(self._save_due, self._may_save)

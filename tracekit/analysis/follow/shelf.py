@@ -57,7 +57,8 @@ class WindowsByKey(Windows):
             self.kept = where(self.kept, ~idle)
             while len(self.shelf) > 1 and len(self.shelf[-2]) <= 2 * len(self.shelf[-1]):
                 self.shelf[-2:] = [compacted(stack(self.shelf[-2:]))]
-        if (rows := sum(map(len, self.shelf))) > CHEAPER * self.max_kept:
+        rows = sum(map(len, self.shelf))
+        if rows > CHEAPER * self.max_kept:
             why = (
                 f"later events may depend on {rows:,} earlier ones, but only {CHEAPER * self.max_kept:,} fit in memory"
             )

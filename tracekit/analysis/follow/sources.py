@@ -161,7 +161,8 @@ class Tail:
         self._offset = self._offset + len(data)
         self._mark = (self._mark + data[-MARK:])[-MARK:]
         # A decompressed copy has a new time. It has no name, except on Windows, where it is wrapped.
-        if (own := os.fstat(self._file.fileno())).st_nlink and isinstance(self._file, io.FileIO):
+        own = os.fstat(self._file.fileno())
+        if own.st_nlink and isinstance(self._file, io.FileIO):
             self._modified = own.st_mtime_ns
             self._inode = own.st_ino
         return data.lstrip(b"\0") if is_start else data  # The hole may have appeared since it was measured.

@@ -95,7 +95,8 @@ def _finish_windows(checker: Checker, backlog: Backlog, job: Job, is_cut_short: 
     decided = {name: result for name, result in results.items() if result.verdict is not Verdict.UNKNOWN}
     models = comparable_models(outline, backlog.numbering.in_order, sample)
     for name in (applicable.keys() & models) - decided.keys():
-        if (answer := ladder.follows(name, decided, models)) is not None:
+        answer = ladder.follows(name, decided, models)
+        if answer is not None:
             results[name] = answer
     left_out = sorted(applicable.keys() - results.keys() - (required - checker.measuring))
     results |= dict.fromkeys(checker.measuring & required, CheckResult(applicable=False))

@@ -91,7 +91,8 @@ def client_overlap(trace: Trace, earlier: Int64, later: Int64) -> dict[str, int]
     overlap = {}
     still_open = 0 if (trace.kind[earlier] == Kind.INVOKE).any() else NO_OVERLAP
     for name in CLOCKS[:-1]:
-        if (clock := trace.get(name)) is not None and clock.texts is None:
+        clock = trace.get(name)
+        if clock is not None and clock.texts is None:
             ahead = (clock.values[earlier] - clock.values[later])[clock.has(earlier) & clock.has(later)]
             overlap[name] = int(ahead.max(initial=still_open))
     return overlap | {"": still_open}
@@ -181,7 +182,8 @@ def _guess_repeats(sample: Trace, earlier: Int64, later: Int64) -> list[Guess]:
     if sample.numbered or sample.run.repeats == "keep":  # A repeated `seq` shows in the census.
         return []
     suspects = equal_rows(without_columns(sample, [WEIGHT]), (earlier, later))[1]
-    if (time := sample.get("time_ns")) is not None:
+    time = sample.get("time_ns")
+    if time is not None:
         goes_back = time.has(earlier) & time.has(later) & (time.values[later] < time.values[earlier])
         suspects = np.append(suspects, later[goes_back])
     return [guess_separate_events(f"{sample.place(int(row))} may repeat an earlier line") for row in suspects[:1]]

@@ -78,7 +78,8 @@ def without_open_links(log: Trace) -> Trace:
     if not is_unlinked(log):
         return log
     dropped = [*AS_WRITTEN.values(), *(name for name in log.columns if name.startswith("snapshot."))]
-    if (peer := log.get("peer")) is not None and (peer.present & log.is_kind(Kind.RECEIVE)).any():
+    peer = log.get("peer")
+    if peer is not None and (peer.present & log.is_kind(Kind.RECEIVE)).any():
         dropped += ["peer", "message"]
     if any(name.startswith("snapshot.") for name in log.names):
         names = _strings(log, "name")

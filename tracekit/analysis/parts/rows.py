@@ -40,7 +40,8 @@ def blanked(trace: Trace, blank: Mapping[str, Bool]) -> Trace:
     """Returns the trace without the values of some columns in some rows."""
     columns = {}
     for name, rows in blank.items():
-        if (column := trace.get(name)) is not None and rows.any():
+        column = trace.get(name)
+        if column is not None and rows.any():
             values = column.values if column.texts is None else np.where(rows, np.int32(-1), column.values)
             columns[name] = Column(values, column.present & ~rows, column.texts)
     return with_columns(trace, **columns)
@@ -84,7 +85,8 @@ def _with_processes(trace: Trace, processes: tuple[str, ...], components: int) -
     known = {name: code for code, name in enumerate(processes)}
     codes = np.array([known[name] for name in trace.processes], np.int32)
     for name in VECTORS:
-        if (clocks := trace.lists(name)) is not None:
+        clocks = trace.lists(name)
+        if clocks is not None:
             trace = with_columns(trace, **{name: reorder(clocks, codes[: trace.components].astype(np.int64), name)})
     return replace(trace, processes=processes, components=components, process=codes[trace.process])
 

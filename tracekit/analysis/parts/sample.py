@@ -63,7 +63,8 @@ def _examples(trace: Trace) -> Bool:
             )
             chosen[[times.argmin(), times.argmax()]] = True
     for name in ("peer", "source", "fault.process"):
-        if (values := trace.get(name)) is not None and values.texts is not None and len(values.texts):
+        values = trace.get(name)
+        if values is not None and values.texts is not None and len(values.texts):
             chosen |= first_of_each(
                 values.present, values.values, trace.kind, _names(trace) * (name == "fault.process")
             )

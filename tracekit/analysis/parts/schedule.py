@@ -130,7 +130,8 @@ class Schedule:
         divided = self._divided(name, sample)
         if self.sizes.part:
             return divided or [whole]
-        if (needed := self._bytes(whole)) <= memory:
+        needed = self._bytes(whole)
+        if needed <= memory:
             shared = [cut for cut in divided if self.place.engine.workers and isinstance(cut, ByColumn)]
             return [*shared, WHOLE if self._bytes(WHOLE) <= memory else whole]
         if not any(cut.proves for cut in divided):
@@ -153,7 +154,8 @@ class Schedule:
         """Draws what follows from the ladder, and returns the checks that are worth another cut."""
         decided = {name: result for name, result in self.results.items() if self._is_decided(name)}
         for name in untried.keys() - decided.keys():
-            if (answer := ladder.follows(name, decided, self.models)) is not None:
+            answer = ladder.follows(name, decided, self.models)
+            if answer is not None:
                 self.results[name] = answer
                 self.skipped.pop(name, None)
         return {name: cuts for name, cuts in untried.items() if cuts and self._is_worth_trying(name)}

@@ -111,7 +111,8 @@ class Windows:
         """Whether each process goes on where it was. If not, the windows stop."""
         rows = np.flatnonzero(new.kind != Kind.FAULT)
         last = np.array([self.last_seq.get(name, -1) for name in new.processes], np.int64)
-        if (late := new.seq[rows] <= last[new.process[rows]]).any():
+        late = new.seq[rows] <= last[new.process[rows]]
+        if late.any():
             event = new.event(int(rows[late.argmax()]))
             why = f"{event} is listed after later events of its process, so the run cannot be split into time windows"
             self.stop(Statement(Why.ORDER_UNKNOWN, why), "sort the rows by `seq`, and remove repeated ones")
@@ -182,7 +183,8 @@ class Windows:
     ) -> dict[str, CheckResult]:
         """Returns what the new rows add to the results."""
         state = _state(rows)
-        if not (spare := state == SPARE).any():
+        spare = state == SPARE
+        if not spare.any():
             return self._subtract_kept(rows, execution, deferred, job)
         fewer = where(rows, ~spare)
         results = self._subtract_kept(fewer, self._execution(fewer, job, final), deferred[~spare], job)
@@ -244,7 +246,8 @@ class Windows:
     def _hand_on(self, rows: Trace, carry: Carry, still_open: Bool) -> None:
         spare = np.zeros(len(rows), np.bool_) if carry.spare is None else carry.spare
         keep = carry.keep | still_open | spare
-        if (kept := int(np.count_nonzero(keep))) > self.max_kept:
+        kept = int(np.count_nonzero(keep))
+        if kept > self.max_kept:
             why = f"later events may depend on {kept:,} earlier ones, but only {self.max_kept:,} fit in memory"
             self.stop(Statement(Why.MEMORY, why), "raise --max-memory")
             return

@@ -174,7 +174,10 @@ class HybridClocks(LogicalClocks):
             return self.not_greater(row, cause, "hybrid", self.stamp, smallest)
         if code == WRONG_COUNT:
             free = cause < 0 or not self.bound[row] or not self.counts
-            expected = "at least 0" if free else str(count + 1 if int(self.physical[row]) == before else 0)
+            if free:
+                expected = "at least 0"
+            else:
+                expected = str(count + 1 if int(self.physical[row]) == before else 0)
             right = f"({self.physical[row]}, {expected})"
             why = f" It follows {self.event(cause)}, which has {self.stamp(cause)}." if cause >= 0 else ""
         else:

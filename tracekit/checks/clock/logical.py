@@ -372,7 +372,10 @@ class LogicalClocks(RowView):
 
     def report(self, code: int, account: Account, row: int, following: int) -> Violation:
         """Builds a violation at an event. `following` is the number of other errors that it explains."""
-        more = f" {following:,} more error{'s have' if following > 1 else ' has'} the same cause." if following else ""
+        if following:
+            more = f" {following:,} more error{'s have' if following > 1 else ' has'} the same cause."
+        else:
+            more = ""
         anomaly, rule = ANOMALIES[code]
         at = self.trace.place(row)
         facts = {"rule": rule, **account.facts, "at": at, "consequences": following}

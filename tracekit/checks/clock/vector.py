@@ -133,7 +133,8 @@ class VectorClocks(CountingClocks):
     def brought(self, rows: Int64, component: Int64) -> Int64:
         """One component of the vector that each event received, as its send or else its receive records it; or zero."""
         brought = self.entries(self.sends(rows), component)
-        if (by_receive := np.flatnonzero(self._has_only_carried(rows))).size:
+        by_receive = np.flatnonzero(self._has_only_carried(rows))
+        if by_receive.size:
             brought[by_receive] = self._carried(rows[by_receive])[np.arange(len(by_receive)), component[by_receive]]
         return brought
 

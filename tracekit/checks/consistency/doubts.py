@@ -112,7 +112,8 @@ def doubts_of(execution: Execution) -> Doubts:
         )
     if absent := _absent_clients(execution):
         missing.append((_events_missing(f"no events are recorded for {listed(absent[:3])}"), ALWAYS))
-    if len(after_gaps := _gaps_with_room(execution)):
+    after_gaps = _gaps_with_room(execution)
+    if len(after_gaps):
         in_seq = gaps.in_seq(trace.process[after_gaps])
         assert in_seq is not None, "there are gaps"
         missing.append((in_seq, _time_of_first_gap(execution, after_gaps, time)))

@@ -62,7 +62,8 @@ def judge_converging(execution: Execution, options: Options) -> CheckResult:
     if history.choice is None:
         return CheckResult(reasons=(history.undeclared or why_none(history.operations)[0],))
     subhistories = split_by_key(history)
-    if len(unclear := np.append(subhistories.actions.malformed, subhistories.actions.lost)):
+    unclear = np.append(subhistories.actions.malformed, subhistories.actions.lost)
+    if len(unclear):
         some = count(len(unclear), "operation")
         first = history.event(unclear.min())
         why = f"{some} that the model {history.model.name} cannot read (first: {first})"
@@ -116,7 +117,8 @@ def _final_reads(subhistories: Subhistories, final: Column | None, budget: Budge
                 continue
             budget.take(STEPS_PER_READ + len(part.key))
             compared += 1
-            if (violation := judge.violation(_allow_for_skew(part, read), read)) is not None:
+            violation = judge.violation(_allow_for_skew(part, read), read)
+            if violation is not None:
                 broken.append(violation)
             elif history.skew is None:
                 unproven = unproven or judge.violation(part, read) is not None

@@ -213,12 +213,18 @@ class History:
             silent = f in DESCRIBED_BY_RESULT and outcome != Outcome.OK
             return f"{ago if past else present}{'' if silent else f' {self.value(operation)}'} {where} {place}"
         if f == "contains" and outcome == Outcome.OK:
-            verb = ("found" if past else "finds") if self.answer(operation) == "true" else None
+            if self.answer(operation) == "true":
+                verb = "found" if past else "finds"
+            else:
+                verb = None
             return f"{verb or ('did not find' if past else 'does not find')} {self.given(operation)} in {place}"
         argument = "" if self.given(operation) == "nil" else self.given(operation)
         repeated = self.answer(operation) == argument and f not in ("increment", "decrement")
         silent = repeated or self.answer(operation) == "nil"
-        answer = "" if silent else f" and {'got' if past else 'gets'} {self.answer(operation)}"
+        if silent:
+            answer = ""
+        else:
+            answer = f" and {'got' if past else 'gets'} {self.answer(operation)}"
         return f"{'called' if past else 'calls'} {self.spelled(operation)}({argument}) on {place}{answer}"
 
     def brief(self, operation: Operation) -> str:

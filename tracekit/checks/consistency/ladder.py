@@ -201,7 +201,10 @@ def summary(results: Iterable[CheckResult]) -> str:
     if not strongest and not weakest:
         return ""
     by_name = {r.check: r for r in results}
-    parts = [f"{_names(strongest)} {'hold' if len(strongest) > 1 else 'holds'}"] if strongest else []
+    if strongest:
+        parts = [f"{_names(strongest)} {'hold' if len(strongest) > 1 else 'holds'}"]
+    else:
+        parts = []
     if weakest:
         total = sum(by_name[name].violations_total for name in weakest)
         anomalies = {v.anomaly for name in weakest if name.startswith("isolation.") for v in by_name[name].violations}

@@ -81,7 +81,8 @@ def why_not(execution: Execution) -> str:
 
 
 def _why_no_order(history: SessionHistory) -> str:
-    if not len(overlapping := history.sessions.overlapping):
+    overlapping = history.sessions.overlapping
+    if not len(overlapping):
         return ""
     first = history.event(overlapping[0])
     return (
@@ -150,7 +151,8 @@ def session_history(execution: Execution, unread: Int64 | None = None) -> Sessio
     if history.choice_or_default.initial is None and _may_be_initial(subhistories, sessions):
         # Sessions are often listed one after another, so the order of the lines says nothing about them.
         first = first_reads(subhistories, by_clock=operations.real_time.column is not None)
-        if (unwritten := (first.values != ABSENT) & ~first.written).any():
+        unwritten = (first.values != ABSENT) & ~first.written
+        if unwritten.any():
             initial = np.where(unwritten, first.values, ABSENT)
             assumes = (first.guess(unwritten),)
             sessions = sessions_of(trace, operations, subhistories.actions, initial, unread=unread)
@@ -214,7 +216,12 @@ def _ambiguity(history: History, sessions: Sessions) -> Statement | None:
     same = (sessions.key == sessions.key[first]) & (sessions.value == sessions.value[first]) & sessions.write
     read = sessions.operation[first]
     times = int(same.sum())
-    written = "twice" if times == 2 else f"{times} times" if times > 1 else "and is also the initial value"
+    if times == 2:
+        written = "twice"
+    elif times > 1:
+        written = f"{times} times"
+    else:
+        written = "and is also the initial value"
     return Statement(
         Why.AMBIGUOUS,
         f"it is unclear which write {count(len(reads), 'read')} saw, because {history.answer(read)} was written to "

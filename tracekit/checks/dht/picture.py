@@ -38,13 +38,12 @@ def rings(ring: Ring, events: Sequence[int]) -> Mapping[str, Any] | None:
     steps = [_nodes(ring, at, position, number, at == events[-1]) for at in events]
     if not any(steps):
         return None
-    label = (
-        str(ring.value("dht.key", key))
-        if key >= 0
-        else f"position {ring.value('dht.position', asked)}"
-        if asked >= 0
-        else ""
-    )
+    if key >= 0:
+        label = str(ring.value("dht.key", key))
+    elif asked >= 0:
+        label = f"position {ring.value('dht.position', asked)}"
+    else:
+        label = ""
     rank = position if position >= 0 else None
     return {"picture": "ring", "steps": steps, "mark": label, "key": key >= 0, "rank": rank}
 

@@ -121,7 +121,10 @@ def one_ring(ring: Ring) -> Finding:
         gone = final.node[row[i]] not in nodes.node
         why = "which is no longer on the ring" if gone else f"skipping node {missed} of {ring.name(after)}"
         end = int(ring.last[final.process[row[i]]])
-        shown = [end if ring.kind(Kind.CRASH)[end] else other] if final.member[row[i]] == OUT else []
+        if final.member[row[i]] == OUT:
+            shown = [end if ring.kind(Kind.CRASH)[end] else other]
+        else:
+            shown = []
         return ring.violation(
             "successor-gone" if gone else "node-skipped",
             f"Node {node} of {ring.name(at)} has node {successor} as its successor, {why}. On a stable ring, every "

@@ -147,7 +147,8 @@ def _simplify(all_edges: Edges, cycle: Int64) -> Int64:
     """Shortens a cycle that visits both the commit and, elsewhere, the snapshot of one transaction."""
     met: dict[int, int] = {}
     for second, txn in enumerate(all_edges.tail[cycle].tolist()):
-        if (first := met.setdefault(txn, second)) != second:
+        first = met.setdefault(txn, second)
+        if first != second:
             inner = all_edges.kind[cycle[first]] != Kind.RW
             return _simplify(all_edges, cycle[first:second] if inner else np.append(cycle[second:], cycle[:first]))
     return cycle

@@ -95,14 +95,16 @@ class Dictionary:
         matches = np.zeros(len(self) + 1, np.bool_)
         matches[codes] = True
         matches[len(self._recorded) :] = False
-        if len(asked := np.flatnonzero(matches)):
+        asked = np.flatnonzero(matches)
+        if len(asked):
             texts = self._recorded if len(asked) == len(self._recorded) else self._recorded.take(asked)
             matches[asked] = numbers_of(pc.match_substring_regex(texts.cast(pa.string()), pattern))
         return matches[codes]
 
 
 def _finite(text: str) -> float:
-    if not np.isfinite(number := float(text)):
+    number = float(text)
+    if not np.isfinite(number):
         raise ValueError("JSON cannot hold it")
     return number
 

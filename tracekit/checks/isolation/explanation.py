@@ -83,15 +83,19 @@ class _WitnessBuilder:
         """The description of each step of a transaction, and whether it is relevant."""
         steps = np.flatnonzero(self.txns.steps.txn == txn)
         shown = steps if self.whole or len(steps) <= 2 else steps[isin(steps, self.steps)][: MAX_STEPS // 2]
-        rest = (
-            [(count(len(steps) - len(shown), "other step" if len(shown) else "step"), False)]
-            if len(shown) < len(steps)
-            else []
-        )
+        if len(shown) < len(steps):
+            rest = [(count(len(steps) - len(shown), "other step" if len(shown) else "step"), False)]
+        else:
+            rest = []
         return [(self.txns.describe(step), step in self.steps) for step in shown.tolist()] + rest
 
     def title(self, txn: int) -> str:
-        outcome = "" if self.txns.ok[txn] else " (aborted)" if self.txns.failed[txn] else " (outcome unknown)"
+        if self.txns.ok[txn]:
+            outcome = ""
+        elif self.txns.failed[txn]:
+            outcome = " (aborted)"
+        else:
+            outcome = " (outcome unknown)"
         return self.names[txn] + outcome
 
     def sentence(self, edge: Any) -> str:

@@ -50,7 +50,8 @@ def infer(txns: Transactions, steps: MicroOps, initial: Int64, one_of: Mapping[t
     mine[run[write_rows[lasts]]] = np.arange(len(lasting), dtype=np.int32)
     mine = mine[run[read_rows]][which]
     sources -= (mine != NONE) & (at_or(lasting.value, mine) == wanted.value)
-    if len(again := np.flatnonzero((first == mine) & (sources > 0))):
+    again = np.flatnonzero((first == mine) & (sources > 0))
+    if len(again):
         first[again] = len(lasting) - 1 - lookup_values(txns, lasting[::-1], wanted[again])[0]
     source = np.full(n, NONE, np.int32)
     explained = np.flatnonzero(sources)

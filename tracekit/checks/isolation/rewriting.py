@@ -128,7 +128,8 @@ def _sets(txns: Transactions, steps: MicroOps) -> MicroOps:
         if f != F.READ:
             return [(F.WRITE, register(key, txns.values.text(value)), there if f == F.ADD else NIL)]
         members = _members(txns, value)
-        if len(present := {register(key, element) for element in members}) < len(members):
+        present = {register(key, element) for element in members}
+        if len(present) < len(members):
             raise ValueError("a set has each element once")
         return [(F.READ, element, there if element in present else NIL) for element in elements[key].values()]
 

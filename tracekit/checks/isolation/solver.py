@@ -121,7 +121,8 @@ class Solver:
             chosen = self.choices.best(np.where(true, self._cost, 2**62))[self.choices.option]
             literals, first = np.unique(self._of_edge[chosen], return_index=True)
             graph = known.extended(self.choices.edges[np.flatnonzero(chosen)[first]], in_front=True)
-            if (order := graph.sorted(self._hint)) is not None:
+            order = graph.sorted(self._hint)
+            if order is not None:
                 return order
             guessed = np.arange(len(graph.edges)) < len(literals)
             through = np.flatnonzero(graph.scc_of_edge[: len(literals)] != NONE)

@@ -95,9 +95,12 @@ class Transactions:
         declared = choice.initial if choice else None
         self.any_initial = declared == "any"
         self.nil_is_unknown = bool(choice and choice.nil_any)
-        self.declared_initial = (
-            None if declared in (None, "any") else NIL if declared == "null" else self.values.code(str(declared))
-        )
+        if declared in (None, "any"):
+            self.declared_initial = None
+        elif declared == "null":
+            self.declared_initial = NIL
+        else:
+            self.declared_initial = self.values.code(str(declared))
 
     def _choose_rows(self, sizes: Ints) -> Bool:
         """Sets `row` and `answered`, and returns which operations list steps. sizes: each row's steps, or -1."""
@@ -133,7 +136,8 @@ class Transactions:
         by_answer = isin(f[len(txn) :], (F.READ, F.SCAN)) | ((f[len(txn) :] == F.WRITE) & (argument == NIL))
         refused = ~by_answer & (answer != argument) & self.values.matching("^false$", answer)
         f[len(txn) :][refused] = F.UNKNOWN
-        if (stores := self.ok[plain] & isin(f[len(txn) :], (F.WRITE, F.APPEND)) & ~by_answer).any():
+        stores = self.ok[plain] & isin(f[len(txn) :], (F.WRITE, F.APPEND)) & ~by_answer
+        if stores.any():
             acknowledges = np.append(numbers_of(pc.is_in(self.values.recorded, pa.array(ACKNOWLEDGEMENTS))), True)
             another = stores & (answer != argument) & ~acknowledges[answer]
             if are_exceptions(another, stores & (answer == argument)):
@@ -187,7 +191,8 @@ class Transactions:
         ]
         differs = np.zeros(len(step), np.bool_)
         for name in ("f", "key", "value"):
-            if (column := items.get(name)) is not None:
+            column = items.get(name)
+            if column is not None:
                 compared = column.present[step] & (column.values[step] != column.values[step + shift])
                 if name == "value":  # Only reads and increments learn their value from the response.
                     compared &= ~isin(f, (F.READ, F.SCAN, F.INCREMENT))

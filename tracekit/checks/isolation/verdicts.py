@@ -44,7 +44,10 @@ def judge(execution: Execution, level: Level, options: Options) -> CheckResult:
         # A read of what an unrecorded transaction wrote must not hide the cycles through it.
         certain = {name: group for name, group in anomalies.items() if name not in UNWRITTEN}
         violations, total = _violations(versions, certain, decision, most) if versions.distinct else (violations, total)
-    reasons = () if total else (*txns.reasons, *(txns.why_no_session_order if level.sessions else ()), decision.reason)
+    if total:
+        reasons = ()
+    else:
+        reasons = (*txns.reasons, *(txns.why_no_session_order if level.sessions else ()), decision.reason)
     timed = [execution.operations.real_time.text] if level.real_time else []
     if not total and not any(reasons):
         reasons = (_why_vacuous(versions, level),)
@@ -103,7 +106,8 @@ def _anomalies(versions: Versions, reads: Reads, level: Level) -> dict[str, Anom
     """The anomalies that are wrong in every order and that the level forbids."""
     by_name = dict(versions.anomalies)
     forbidden = [name for name in explanation.SENTENCES if f"isolation.{level.name}" in ruled_out(name)]
-    if (excerpt := versions.txns.execution.excerpt) and excerpt.anomaly not in UNWRITTEN:
+    excerpt = versions.txns.execution.excerpt
+    if excerpt and excerpt.anomaly not in UNWRITTEN:
         # Most writers were left out. Reads of their values must not keep the search for a cycle from running.
         forbidden = [name for name in forbidden if name not in UNWRITTEN]
     if "non-repeatable-read" in forbidden:

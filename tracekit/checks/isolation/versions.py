@@ -93,7 +93,8 @@ class Versions:
         steps = rewrite(self.txns)
         returned = returned_rows(txns, steps)
         known = without_unknown(txns, steps + returned if len(returned) else steps)
-        if (others := np.logical_or(*_by_type(txns, known))).any():
+        others = np.logical_or(*_by_type(txns, known))
+        if others.any():
             known = known[~others]
         self.initial = initial_state(txns, known, elements=unique(steps.key[txns.steps.key[steps.at] != steps.key]))
         scans = Scans(txns, steps, returned, self.initial.values)

@@ -101,7 +101,8 @@ def _decide(versions: Versions, reads: Reads, level: str, budget: Budget) -> Dec
     reason = None
     if level == "causal":
         causes = Graph(nodes, given, budget)
-        if (order := causes.sorted(hint)) is None:
+        order = causes.sorted(hint)
+        if order is None:
             return Decision(causes, len(causes.edges), by_visibility=True)
         in_past, reason = sweep.causal(causes, order)
         pairs = [in_past]

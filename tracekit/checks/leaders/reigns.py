@@ -124,7 +124,8 @@ def reigns_of(roles: Roles, time: Int64) -> Reigns:
     crashed = (view.kind(Kind.CRASH) | view.named("raft.crash"))[following]
     ending = np.select([log_ends | noticed_late[following], crashed], [UNKNOWN, CRASHED], STEPPED_DOWN)
     reigns = Reigns(at, view.process[at], roles.term[last], np.where(ending == UNKNOWN, last, following), ending)
-    if (named := roles.named) is not None:
+    named = roles.named
+    if named is not None:
         reigns += Reigns(named.at, named.process, named.term, named.at, np.full(len(named), UNKNOWN))
     section = view.sections.of(reigns.at)
     by_term = ~view.sections.having(reigns.at[reigns.term < 0])[section]

@@ -168,7 +168,8 @@ class Paxos(Timeline):
             return np.where(codes >= 0, codes, MISSING)
         if (codes < 0).all() and not self.by_column:
             return np.zeros_like(codes)
-        ballot = np.where((promised := self.promised) >= 0, promised, self.ballot)
+        promised = self.promised
+        ballot = np.where(promised >= 0, promised, self.ballot)
         for_all = (codes < 0) & (ballot >= 0) & ~self.named(*OF_ONE_INSTANCE)
         names_some = self.in_run(lambda paxos: paxos.shows(paxos.values("paxos.instance") >= 0))[self.process]
         for_all &= names_some | isin(ballot, ballot[for_all & names_some])
@@ -340,11 +341,13 @@ class Paxos(Timeline):
 
     def where(self, steps: PaxosSteps) -> str:
         """The phrase `` in instance 3``; empty if there is only one instance, or all are meant."""
-        return f" in instance {name}" if (name := self._instance_name(steps)) else ""
+        name = self._instance_name(steps)
+        return f" in instance {name}" if name else ""
 
     def about(self, steps: PaxosSteps) -> dict[str, str]:
         """The instance, as a fact of a violation."""
-        return {"instance": name} if (name := self._instance_name(steps)) else {}
+        name = self._instance_name(steps)
+        return {"instance": name} if name else {}
 
     def _instance_name(self, steps: PaxosSteps) -> str:
         known = self.present("paxos.instance")[steps.at[0]] and steps.instance[0] >= 0

@@ -50,7 +50,8 @@ def _lack_common_member(trace: Trace, group: Int64) -> list[int]:
     """The groups in which no server is listed by all that record a configuration."""
     width = len(trace.processes)
     owner = trace.process.astype(np.int64)
-    if (column := trace.get(MEMBERS)) is not None:  # One observer may report on several clusters.
+    column = trace.get(MEMBERS)
+    if column is not None:  # One observer may report on several clusters.
         distinct, codes = factorize(column.values)
         width = width * len(distinct)
         owner = owner * len(distinct) + codes

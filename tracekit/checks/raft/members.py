@@ -313,7 +313,11 @@ class Members:
         while node >= 0:
             codes.add(int(self.of(np.array([node]), process)[0]))
             if node == ROOT or int(self.logs.nodes[node, DEPTH]) <= applied:
-                return MAYBE if -1 in codes else YES if used in codes else NO
+                if -1 in codes:
+                    return MAYBE
+                if used in codes:
+                    return YES
+                return NO
             node = int(self.before(np.array([node]))[0])
         return MAYBE
 

@@ -100,9 +100,11 @@ class RealTime:
     def _ahead(self, first: Int64, second: Int64) -> tuple[Int64, Bool]:
         """The most by which each second process's clock is ahead of the first's, and whether anything bounds that."""
         if self._offsets is None:
-            bounded = (gap := self.skew[first, second]) < UNDECLARED
+            gap = self.skew[first, second]
+            bounded = gap < UNDECLARED
         else:
-            bounded = (gap := self._offsets[first, second]) < UNBOUNDED
+            gap = self._offsets[first, second]
+            bounded = gap < UNBOUNDED
         return np.where(bounded, gap, 0), bounded
 
     def moments(self, at: Int64) -> tuple[Int64, int] | None:

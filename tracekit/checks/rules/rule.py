@@ -343,7 +343,8 @@ def _earliest(view: View, finding: Finding) -> Sequence[Any]:
     if len(broken) <= most or most < 1:
         return broken[:most]
     at = _positions(finding, broken)
-    if not len(known := np.flatnonzero((at >= 0) & (at < len(view.execution.trace)))):
+    known = np.flatnonzero((at >= 0) & (at < len(view.execution.trace)))
+    if not len(known):
         return broken[:most]
     earliest = int(known[np.argmin(clock_at(view.execution.trace, view.rows_at(at[known])))])
     return broken[:most] if earliest < most else [*broken[: most - 1], broken[earliest]]

@@ -88,7 +88,8 @@ class Timeline:
 
     def in_run(self, processes: Callable[[Self], Bool]) -> Bool:
         """Shape (names,): the processes that a function of a view chooses here, or in the run's sample."""
-        if (whole := self.of_run) is self:
+        whole = self.of_run
+        if whole is self:
             return processes(self)
         return processes(self) | self.among({whole.names[code] for code in np.flatnonzero(processes(whole)).tolist()})
 

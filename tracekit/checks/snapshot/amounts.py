@@ -68,7 +68,8 @@ class Amounts:
 
     def why_no_total(self) -> Iterator[Statement]:
         """Why the total is not known, although the run tries to give it."""
-        if (process := self.unexplained) is not None:
+        process = self.unexplained
+        if process is not None:
             name = self.s.names[process]
             why = f"the balances of {name} do not follow from what it sends and receives (snapshot.balance)"
             yield Statement(Why.CONTRADICTORY, f"{why}, so the total is not known (snapshot.total)")

@@ -149,7 +149,8 @@ class Verdicts:
         """Applies the rules again, because a result describes only its first violations."""
         catalog = self.catalog
         for violation in check.violations:
-            if (number := catalog.find(violation)) is not None:
+            number = catalog.find(violation)
+            if number is not None:
                 self.is_violated[number] = True
         finding = JUDGES[check.check](catalog.r)
         proven = finding.broken if len(finding.broken) == check.violations_total else finding.certain()

@@ -75,7 +75,8 @@ def colors(s: Snapshots) -> Iterator[Finding]:
     arrived = sent.received < UNRECORDED
     sender = np.where(sent.stray, color, process[sent.at])
     receiver = np.where(arrived, process[np.where(arrived, sent.received, 0)], color)
-    if (deferred := s.execution.deferred) is not None:  # A state may be recorded in an earlier or a later window.
+    deferred = s.execution.deferred
+    if deferred is not None:  # A state may be recorded in an earlier or a later window.
         earlier = color < (states.snapshot.min() if len(states) else 0)
         sender = np.where(earlier & (sender == 0), color, sender)
         receiver = np.where(earlier | deferred[s.rows[sent.end]], color, receiver)

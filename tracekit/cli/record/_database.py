@@ -47,7 +47,8 @@ def _run(dialect: str, url: str | None, isolation: str, workload: str, **given: 
     from tracekit.record.trial import Load
     from tracekit.trace.run import Run
 
-    faults = [fault] if (fault := given.pop("faults", None)) else []
+    fault = given.pop("faults", None)
+    faults = [fault] if fault else []
     if url is not None:
         parsed = parse(url)
         dialect = parsed.get_backend_name()

@@ -114,7 +114,8 @@ def _choose_claims(system: System, name: str, isolation: str | None) -> tuple[st
     workload = system.workloads[name]
     if workload.has_transactions:
         return claims("", isolation or OWN_LEVELS[0], workload.model)
-    if transactional := [label for label, other in system.workloads.items() if other.has_transactions]:
+    transactional = [label for label, other in system.workloads.items() if other.has_transactions]
+    if transactional:
         problem = f"the workload {name} runs no transactions"
         advice = f"for those, use --workload {listed(transactional, 'or')}"
         if isolation:

@@ -51,7 +51,8 @@ class Aliases:
 
     def text(self, text: str, is_key: bool = False) -> str:
         """A string. One that spells an integer is replaced like that integer."""
-        if (number := as_int(text)) is not None and str(number) == text and self.strings is not Strings.PREFIXES:
+        number = as_int(text)
+        if number is not None and str(number) == text and self.strings is not Strings.PREFIXES:
             return str(self.number(number))
         if text in KEPT:
             return text

@@ -177,7 +177,8 @@ class _Rewriter:
             )
         if self.counts:
             yield "The numbers in its values were not replaced, because its operations count in steps of 1."
-        if numeric := [name for name in sorted(self.compared) if not _strings(self.trace.get(name))]:
+        numeric = [name for name in sorted(self.compared) if not _strings(self.trace.get(name))]
+        if numeric:
             yield f"The numbers in {listed(numeric)} were not replaced, because the expression computes with them."
 
     def _column_name(self, name: str) -> str:
@@ -189,7 +190,8 @@ class _Rewriter:
         if isinstance(column.items, Column):
             return ListColumn(column.offsets, self._cells(name, column.items), column.valid)
         members = {part: self._cells(part, one) for part, one in column.items.items() if part in ("f", "key", "value")}
-        if (versions := column.items.get(VERSION)) is not None and versions.texts is None:
+        versions = column.items.get(VERSION)
+        if versions is not None and versions.texts is None:
             members[VERSION] = self._cells(VERSION, versions)
         return ListColumn(column.offsets, members, column.valid)
 

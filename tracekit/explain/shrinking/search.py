@@ -139,6 +139,7 @@ def _sorts(trace: Trace) -> Int64:
     """A code for each event's name, or else for its function or kind."""
     codes = trace.kind.astype(np.int64)
     for number, name in enumerate(("f", "name"), 1):
-        if (column := trace.get(name)) is not None and column.texts is not None:
+        column = trace.get(name)
+        if column is not None and column.texts is not None:
             codes = np.where(column.present, column.values.astype(np.int64) + (number << 32), codes)
     return codes

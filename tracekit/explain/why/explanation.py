@@ -69,7 +69,12 @@ class Phrases:
         if not self.transactions:
             plain = history.call(operation) != "cas"
             value = history.value(operation) if plain else history.given(operation)
-            value = "" if value == "nil" else f" of {value}" if plain else f" {value}"
+            if value == "nil":
+                value = ""
+            elif plain:
+                value = f" of {value}"
+            else:
+                value = f" {value}"
         return f"{history.who(operation)}'s {self.noun(operation)}{value} ({self.place(operation)})"
 
     def step(self, operation: int, remark: str = "") -> WitnessEvent:

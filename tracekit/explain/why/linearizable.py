@@ -126,7 +126,10 @@ class _Story:
         else:
             place = f"takes effect after {self._name(before[0])}"
         state = self._state(self.position)
-        when = f", {'so' if sees else 'when'} {self.object} is {state}" if state else ""
+        if state:
+            when = f", {'so' if sees else 'when'} {self.object} is {state}"
+        else:
+            when = ""
         expected = self.actions.differs[self.position]
         if state and expected != ANY and self.actions.effect[self.position] == ANY:
             when += f" and not {self.actions.values.text(int(expected))}"

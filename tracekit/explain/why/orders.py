@@ -129,12 +129,14 @@ def _find(part: Subhistories, known: Int64 | None, is_prefix: bool, budget: Budg
         lambda: exhaustive.decide(ordered, budget),
     ]
     for attempt in attempts:
-        if (operations := attempt().orders.get(0)) is None:
+        operations = attempt().orders.get(0)
+        if operations is None:
             continue
         order = _entries(part, operations)
         if order is not None and _keeps_order(ordered, order):
             in_order = select_entries(part, order)
-            if (states := _replay(in_order, budget)) is not None:
+            states = _replay(in_order, budget)
+            if states is not None:
                 return Linearization(in_order, states, is_prefix)
     return None
 

@@ -106,7 +106,8 @@ class SessionCertificate:
         if source >= INITIAL:
             return source if source == INITIAL else int(self.sessions.operation[source])
         matched = self.certificate.get("reads_from", {})
-        if (event := self.history.event(operation)) in matched:
+        event = self.history.event(operation)
+        if event in matched:
             return INITIAL if matched[event] is None else self._named[matched[event]]
         if self.certificate.get("kind") != "sequence" or operation not in position:
             return None

@@ -120,7 +120,12 @@ class Elections:
         return [event | self._exchange(step, *end) for end in _messages(member, step)] or [event]
 
     def _exchange(self, step: Step, kind: str, message: Message) -> Event:
-        what = "request" if message.name == REQUEST else "refusal" if message.reject else "vote"
+        if message.name == REQUEST:
+            what = "request"
+        elif message.reject:
+            what = "refusal"
+        else:
+            what = "vote"
         fields: Event = {"kind": kind, "name": message.name, "peer": self.name(step.peer)}
         fields["message"] = f"{what}-{message.term}-{self.name(message.sender)}-{self.name(message.receiver)}"
         fields["raft.message_term"] = message.term

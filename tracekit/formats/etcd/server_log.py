@@ -153,7 +153,8 @@ def read_logs(path: Path) -> list[ServerLog]:
             found=first_line(data),
             help="run etcd with --log-level info or debug, and keep the log from its start",
         )
-    cluster = match[1].decode() if (match := CLUSTER.search(data)) else ""
+    match = CLUSTER.search(data)
+    cluster = match[1].decode() if match else ""
     names = {member.decode(): name.decode() for member, name in PUBLISHED.findall(data)}
     own = data if len(members) == 1 else b""
     is_text = not IN_JSON.search(data)

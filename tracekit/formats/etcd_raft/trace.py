@@ -164,14 +164,16 @@ class _Rows:
         else:
             row.update(self._message(event, message))
         row.update(self.replay.change(event, loaded=process not in self.loading))
-        if texts := self.configurations.follow(event, row.get("raft.log_from"), row.get("raft.entry_terms", [])):
+        texts = self.configurations.follow(event, row.get("raft.log_from"), row.get("raft.entry_terms", []))
+        if texts:
             row.update({"raft.entry_configurations": texts, "raft.effective": "apply"})
         return row
 
     def _message(self, event: Event, message: Message) -> Mapping[str, Any]:
         self.seen[event.sends, message] += 1
         # A surplus receipt is a duplicate, or its send is not recorded. Either way it must not match a later send.
-        if (sent := self.seen[True, message]) or not self.whole:
+        sent = self.seen[True, message]
+        if sent or not self.whole:
             self.seen[False, message] = min(self.seen[False, message], sent)
         times = self.seen[event.sends, message]
         about_entries = message.type in ("MsgApp", "MsgSnap")
@@ -211,7 +213,8 @@ def _event(line: bytes, number: int, *, unterminated: bool = False) -> Event | s
         return TORN if unterminated else NOT_JSON
     if not isinstance(raw, dict) or raw.get("tag") != "trace":
         return NOT_AN_EVENT
-    if not isinstance(event := raw.get("event"), dict):
+    event = raw.get("event")
+    if not isinstance(event, dict):
         return "a trace line without an event"
     try:
         return _parse_event(event, raw.get("ts"), number)

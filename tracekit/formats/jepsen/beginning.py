@@ -147,7 +147,8 @@ def _why_excerpt(trace: Trace) -> str | None:
     numbers = [int(name) for name in trace.processes if name.isdecimal()]
     if key is not None and max(numbers, default=0) >= max(LATE_KEY, 2 * len(numbers)):
         return f"Jepsen counts processes from 0, and most of those below {max(numbers)} are absent"
-    if (lowest := _first_broadcast(trace)) >= LATE_KEY:
+    lowest = _first_broadcast(trace)
+    if lowest >= LATE_KEY:
         return f"Maelstrom counts broadcasts from 0, and these start at {lowest}"
     if _has_old_count(trace):
         return "the first read is far above what was added"

@@ -164,7 +164,8 @@ def _scan(path: Path) -> tuple[Maps, Pasted | None]:
     if maps.source.json or is_operation.all() or maps.whole_text.size > MAX_GROWTH * MAX_BYTES:
         return maps, None
     data = with_plain_spaces(read_bytes(path))
-    if (pasted := find_pasted(path, data, CLUES.suspect)) is None:
+    pasted = find_pasted(path, data, CLUES.suspect)
+    if pasted is None:
         return maps, None
     found = scan(Text(path, pasted.data), as_json=False)
     gain = np.count_nonzero(found.names["type"].present & (found.status == 0)) - np.count_nonzero(is_operation)
@@ -175,7 +176,8 @@ def _scan(path: Path) -> tuple[Maps, Pasted | None]:
 
 def _ignore_discarded(maps: Maps, rejects: Ledger) -> None:
     """Ignores the lines of the forms that ``#_`` discards."""
-    if not len(marked := rejects.unexplained("#_")):
+    marked = rejects.unexplained("#_")
+    if not len(marked):
         return
     starts = np.append(maps.lines, len(rejects.status) + 1)
     for line in marked.tolist():
@@ -252,7 +254,8 @@ def _faults(process: Column, kind: Column, f: Column, usable: Bool) -> tuple[Boo
     invoke, ok = (kind.present & (kind.values == kind.code(name)) & usable for name in ("invoke", "ok"))
     calls = np.zeros(len(named), np.bool_)
     calls[process.values[invoke]] = True
-    if (unsure := ok & (named & ~calls)[process.values]).any():
+    unsure = ok & (named & ~calls)[process.values]
+    if unsure.any():
         calls[process.values[unsure & isin(f.values, f.values[invoke])]] = True
     guess = Guess(Assumed.READER, "named processes are clients too", "they invoke operations", "number the clients")
     return (named & ~calls)[process.values] & usable, (guess,) if (named & calls).any() else ()

@@ -164,7 +164,12 @@ class _Client:
     def _poll(self, kind: Kind, polled: Any = None) -> Iterator[Row]:
         for key, records in (polled or {}).items():
             partition = _partition(key)
-            held = self.assigned if self.assigned is not None else self._polled if self.stay else set()
+            if self.assigned is not None:
+                held = self.assigned
+            elif self.stay:
+                held = self._polled
+            else:
+                held = set()
             self.is_unsure |= self.assigned is None and partition in self._polled
             may_move = partition not in held
             self._polled.add(partition)

@@ -144,7 +144,8 @@ def _history(path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds:
     columns |= {
         "index": Column(np.arange(len(kept))), "line": Column(lines[kept]), "source": constant(path.name, len(kept))
     }  # fmt: skip
-    if (recovery := data.find(RECOVERY, begin, end)) >= 0:
+    recovery = data.find(RECOVERY, begin, end)
+    if recovery >= 0:
         excerpt.keep.append(int(np.searchsorted(feeds, recovery)) + 1)
         final = (spans[kept, 0, 0] > recovery) & ~_begins_with_colon(data, spans[kept, LINE.groupindex["process"]])
         columns["final?"] = coded(["true"], np.where(final, 0, -1))

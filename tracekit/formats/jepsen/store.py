@@ -129,7 +129,9 @@ def _with_options(trace: Trace, model: str | None, test: str, levels: list[str])
     options = [f"keys={keys}" for keys in assumed[:1] if model != "list-append"]
     if {"isolation.read-committed", "isolation.read-atomic"} & set(_claims(levels) or ()):
         options.append("levels=elle-session" if "strong-session-read-committed" in levels else "levels=elle")
-    return f"{model or ('list-append' if _appends(trace) else 'rw-register')}:{','.join(options)}" if options else model
+    if options:
+        return f"{model or ('list-append' if _appends(trace) else 'rw-register')}:{','.join(options)}"
+    return model
 
 
 def _claims(levels: list[str]) -> tuple[str, ...] | None:

@@ -64,7 +64,11 @@ class Batch(NamedTuple):
     def type(self) -> pa.DataType:
         """The type that the values have in a column."""
         kind = self.array.type
-        return pa.int64() if pa.types.is_integer(kind) else pa.string() if pa.types.is_dictionary(kind) else kind
+        if pa.types.is_integer(kind):
+            return pa.int64()
+        if pa.types.is_dictionary(kind):
+            return pa.string()
+        return kind
 
     def as_type(self, kind: pa.DataType) -> pa.Array:
         """Returns the values for a `ColumnReader` of some type. Integers become the nearest floats."""

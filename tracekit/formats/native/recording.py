@@ -282,7 +282,12 @@ class _Log:
             )
 
         want = self.wants[name] = _want(name, self.metadata.columns)
-        shown = want if isinstance(want, str) else "list of micro-operations" if want else "value"
+        if isinstance(want, str):
+            shown = want
+        elif want:
+            shown = "list of micro-operations"
+        else:
+            shown = "value"
         shown = "vector clock" if name in VECTORS else shown
         field = self.fields[name] = _collector(name, want, bad)
         field.skip(done)

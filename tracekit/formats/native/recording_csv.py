@@ -148,14 +148,16 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
     built = (parallel_map if text.size >= json_cells.BULK_FROM else map)(build, names)
     columns = dict(zip(names, built, strict=True))
     columns.pop(CSV_ESCAPED, None)
-    if isinstance(notes := columns.pop(CSV_METADATA, None), Column):
+    notes = columns.pop(CSV_METADATA, None)
+    if isinstance(notes, Column):
         _read_metadata(notes, lines, metadata)
     _skip_values(problems, lines, rejects)
     processes, vectors = build_columns(clocks, metadata.processes, columns["process"], str(path))
     columns |= vectors
     _skip_values(problems, lines, rejects)
     text.release()
-    if not (has_own_lines := bool({"source", "line"} & columns.keys())):
+    has_own_lines = bool({"source", "line"} & columns.keys())
+    if not has_own_lines:
         columns |= {"source": constant(path.name, len(lines)), "line": Column(lines)}
     trace = assemble(columns, at=str(path), path=str(path), processes=processes, run=metadata.run, complete=False)
     trace = rejects.close(trace, Clues(by_words=True), rows=lines)
@@ -167,7 +169,8 @@ def _open(path: Path) -> tuple[Header, Text]:
     with open_binary(path) as stream:
         start = read_block(stream, MAX_HEADER, path)
         head = as_utf8(start + stream.readline(MAX_FIRST_LINE) if len(start) == MAX_HEADER else start)
-    if (header := find_header(with_line_feeds(head), len(head))) is None:
+    header = find_header(with_line_feeds(head), len(head))
+    if header is None:
         raise wrong_format(path, NAME, first_line(head), f"a table such as\n{EXAMPLE}")
     validate_columns(_column_names(header), f"{path}, line {header.line}", "TK201")
     has_only_returns = b"\n" not in head and b"\r" in head
@@ -229,7 +232,11 @@ def _read_metadata(cells: Column, lines: Int64, metadata: Metadata) -> None:
 
 def _type(name: str) -> Type | None:
     field = find_field(name)
-    return Type.TEXT if name in (CSV_METADATA, VALUE_SPELLING) else None if field is None else field.type
+    if name in (CSV_METADATA, VALUE_SPELLING):
+        return Type.TEXT
+    if field is None:
+        return None
+    return field.type
 
 
 def _collector(name: str, bad: Bad) -> Field:

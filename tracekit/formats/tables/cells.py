@@ -65,7 +65,8 @@ def number_or_text(text: str, *, exact: bool = False) -> Any:
 
 def as_names(cells: Values) -> Values:
     """Types a column of keys or ids: integers if all cells are whole numbers, and otherwise the strings."""
-    if (numbers := _as_integers(cells)) is not None:
+    numbers = _as_integers(cells)
+    if numbers is not None:
         return numbers
     parsed = _parse_all(cells, exact=False)
     are_whole = parsed is not None and all(type(item) is int for item in parsed)
@@ -74,7 +75,8 @@ def as_names(cells: Values) -> Values:
 
 def as_appended_values(cells: Values) -> Values:
     """Types values that may be the pieces of strings. They are JSON only if all of them are."""
-    if (numbers := _as_integers(cells)) is not None:
+    numbers = _as_integers(cells)
+    if numbers is not None:
         return numbers
     parsed = _parse_all(cells, exact=True)
     return cells if parsed is None else Values.of(cells.codes, parsed)
@@ -90,7 +92,8 @@ def are_decimals(cells: Values) -> bool:
 
 def as_values(cells: Values) -> Values:
     """Types each recorded value by itself, so that 5 means the same in every file and list."""
-    if (numbers := _as_integers(cells)) is not None:
+    numbers = _as_integers(cells)
+    if numbers is not None:
         return numbers
     if cells.is_text:
         cells = cells.only(~cells.among(("null",)))

@@ -91,7 +91,8 @@ def between_rows(header: Header) -> Callable[[bytes], int]:
 
     def cut(data: bytes) -> int:
         nonlocal above
-        start = len(data) - len(rest[-1]) if len(rest := data.split(b"\n", above)) > above else len(data)
+        rest = data.split(b"\n", above)
+        start = len(data) - len(rest[-1]) if len(rest) > above else len(data)
         if b'"' in data:
             kernel = kernels("csv_rows", len(data) // BYTES_PER_STEP)
             end: int = kernel.rows(data, start, ord(header.delimiter), int(header.padded), np.empty((0, 2), np.int64))[
@@ -187,7 +188,8 @@ def split_rows(piece: Piece, header: Header, source: str) -> tuple[pa.Table, Int
     headers = _copies_of_header(table, lines, source)
     if above and len(table):
         headers[0] |= _is_row_of_units([cells[0].as_py() or "" for cells in table.columns])
-    if (dropped := headers | isin(lines, empty)).any():
+    dropped = headers | isin(lines, empty)
+    if dropped.any():
         table, lines, further = table.filter(~dropped), lines[~dropped], np.append(further, lines[headers])
     return table, lines, OddLines(listed, further, _with_texts(piece, swallowed), empty)
 

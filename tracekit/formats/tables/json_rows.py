@@ -114,7 +114,8 @@ def repeated_keys(objects: pa.Array, keys: Collection[str]) -> dict[int, str]:
         except (ValueError, RecursionError):
             continue
         last = dict(pairs) if isinstance(pairs, tuple) else {}
-        if key := next((key for key, value in (pairs if last else ()) if key in keys and value != last[key]), None):
+        key = next((key for key, value in (pairs if last else ()) if key in keys and value != last[key]), None)
+        if key:
             repeated[row] = key
     return repeated
 

@@ -249,7 +249,9 @@ def _split_records(piece: bytes, records: int) -> list[bytes | None]:
     kernel = kernels("json_records", work=len(text)).record_runs
     run_count = kernel(np.frombuffer(text, np.uint8), np.empty(0, np.uint8), 0, 0, state, runs, lines)
     texts = [as_utf8(text[start:end]) for start, end, held in runs[:run_count].tolist() if held > 0]
-    return [text if loads(b"[%b]" % text) else None for text in texts] if len(texts) == records else [None] * records
+    if len(texts) == records:
+        return [text if loads(b"[%b]" % text) else None for text in texts]
+    return [None] * records
 
 
 def loads(text: bytes) -> Any:

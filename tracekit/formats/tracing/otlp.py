@@ -67,7 +67,8 @@ def add_spans(spans: Spans, batch: Messages, place: Int64, line: Int64, decode: 
     """Adds Span messages. `decode` converts an AnyValue to Python, and is used for the rarer types of attribute."""
     _add_attributes(spans, batch, decode)
     states = batch.texts(STATE)
-    if len(stated := np.flatnonzero(numbers_of(pc.not_equal(states.fill_null(""), "")))):
+    stated = np.flatnonzero(numbers_of(pc.not_equal(states.fill_null(""), "")))
+    if len(stated):
         spans.attributes.add_array(TRACE_STATE, spans.count + stated, states.take(stated))
     owners, links = batch.children(LINKS)
     linked = zip((spans.count + owners).tolist(), links.ids(TRACE).to_pylist(), links.ids(ID).to_pylist(), strict=True)

@@ -35,7 +35,8 @@ SIGNS: dict[str, Callable[[str], bool]] = {
 def stated_sampling(trace: Trace) -> str | None:
     """Returns the attribute by which some span says that it was sampled, such as ``sampler.param is 0.1``."""
     for name, drops_some in SIGNS.items():
-        if (column := trace.get(column_name(name))) is None:
+        column = trace.get(column_name(name))
+        if column is None:
             continue
         values = column.texts.to_pylist() if column.texts is not None else np.unique(column.values[column.present])
         for value in map(str, values):

@@ -145,7 +145,8 @@ class Spans:
         maker = _TraceMaker(self, text, numbers)
         trace = maker.trace(path, format)
         account = count_records(self.rejects, reader, len(maker.kept) + maker.repeated + self.merged)
-        sampled = [f"only some requests are recorded ({sign})"] if (sign := stated_sampling(trace)) else []
+        sign = stated_sampling(trace)
+        sampled = [f"only some requests are recorded ({sign})"] if sign else []
         return replace(trace, accounts=(account,), inferred=(*trace.inferred, *sampled))
 
 
@@ -173,7 +174,8 @@ def times(values: Sequence[Any]) -> Int64:
 
 def microseconds(value: Any) -> int | None:
     """Converts microseconds to ns. A missing value gives None."""
-    return scale(time, "us") if (time := _time(value)) >= 0 else None
+    time = _time(value)
+    return scale(time, "us") if time >= 0 else None
 
 
 def _time(value: Any) -> int:

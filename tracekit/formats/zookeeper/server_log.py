@@ -122,7 +122,12 @@ def _with_servers(rows: list[Row], ledger: Ledger, path: Path, reading: int) -> 
     unnamed = unique(piece[server < 0]).tolist()
     is_alone = len(unnamed) == 1 and (server < 0).all()
     for row, number, of in zip(rows, server.tolist(), piece.tolist(), strict=True):
-        row["process"] = SERVER.format(number) if number >= 0 else str(path) if is_alone else f"{path}#{of + 1}"
+        if number >= 0:
+            row["process"] = SERVER.format(number)
+        elif is_alone:
+            row["process"] = str(path)
+        else:
+            row["process"] = f"{path}#{of + 1}"
     guesses = [authors.guess_pieces()] if unnamed and not is_alone else []
     if doubtful.any():
         place = f"{path.name}:{at[doubtful.argmax()] + 1}"

@@ -45,7 +45,11 @@ def _step(state: str | None, f: str, argument: Any, answer: Any, *, memcached: b
         if answer is not UNKNOWN and state not in (REST, _stored(answer)):
             return _refused(state)
         seen = state if answer is UNKNOWN else _stored(answer)
-        return seen if f == "read" else _stored(argument) if f == "getset" else None
+        if f == "read":
+            return seen
+        if f == "getset":
+            return _stored(argument)
+        return None
     if f in ("increment", "decrement"):
         by = 1 if argument is None else argument
         return _count(state, by if f == "increment" else -by, answer, memcached)
@@ -67,7 +71,10 @@ def _conditional(state: str | None, f: str, argument: Any, answer: Any) -> Any:
         met = (state is None) == (f == "setnx")
         new = {"delete": None, "exists": state}.get(f, _stored(argument))
     # Without a response, the outcome ok says that a write took place. A delete succeeds either way.
-    said = (UNKNOWN if f in ("delete", "exists") else True) if answer is None else answer
+    if answer is None:
+        said = UNKNOWN if f in ("delete", "exists") else True
+    else:
+        said = answer
     if type(said) is bool and said is not met:
         return _refused(state)
     return new if met else state

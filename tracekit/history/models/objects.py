@@ -31,7 +31,9 @@ def _text(member: Any) -> str:
 
 def _list(members: Any) -> str:
     texts = [_text(member) for member in members]
-    return "empty" if not texts else ", ".join(texts[:8]) + (f" and {len(texts) - 8} more" if len(texts) > 8 else "")
+    if not texts:
+        return "empty"
+    return ", ".join(texts[:8]) + (f" and {len(texts) - 8} more" if len(texts) > 8 else "")
 
 
 def _number(value: Any) -> bool:
@@ -175,13 +177,11 @@ def _partly_known_set(state: tuple[frozenset[Any], frozenset[Any]], f: str, argu
     if f == "read":
         members = there if answer is UNKNOWN else _members(answer)
         wrong = sorted((there - members) | (gone & members), key=str)
-        return (
-            Refused(_where(wrong[0], wrong[0] in there))
-            if wrong
-            else members
-            if answer is not UNKNOWN
-            else (there, gone)
-        )
+        if wrong:
+            return Refused(_where(wrong[0], wrong[0] in there))
+        if answer is not UNKNOWN:
+            return members
+        return (there, gone)
     member = _member(argument)
     informative = type(answer) is bool and (f == "contains" or type(argument) is not bool)
     was = answer is not (f == "add") if informative else None
@@ -203,7 +203,12 @@ def _queue(state: tuple[Any, ...], f: str, argument: Any, answer: Any) -> Any:
         return (*state, _member(argument))
     if state[:1] == (REST,):
         after = _queue(state[1:], f, argument, answer)  # Suppose that no initial members were left.
-        gone = [] if isinstance(after, Refused) else after if isinstance(after, list) else [after]
+        if isinstance(after, Refused):
+            gone = []
+        elif isinstance(after, list):
+            gone = after
+        else:
+            gone = [after]
         if answer is None:
             return gone or after
         return [(_member(answer), *state) if f == "peek" and answer is not UNKNOWN else state, *gone]
@@ -246,7 +251,11 @@ def _priority_queue(options: Mapping[str, str]) -> Specification:
         first = state[-1] if largest else state[0]
         if answer is not UNKNOWN and answer != first:
             return Refused(f"the {'largest' if largest else 'smallest'} was {first}")
-        return state if f == "peek" else (state[:-1] if largest else state[1:])
+        if f == "peek":
+            return state
+        if largest:
+            return state[:-1]
+        return state[1:]
 
     answers = dict.fromkeys(("poll", "peek"), _number_or_null)
     insert = frozenset({"insert"})
@@ -264,7 +273,11 @@ def _semaphore(options: Mapping[str, str]) -> Specification:
             if answer is False:
                 return taken if taken == permits else Refused(f"{permits - taken} of {permits} permits were free")
             free = taken < permits
-            return taken + 1 if free else (taken if answer is UNKNOWN else Refused(_held(permits)))
+            if free:
+                return taken + 1
+            if answer is UNKNOWN:
+                return taken
+            return Refused(_held(permits))
         if answer is False:  # The caller did not hold it, which says nothing about the others.
             return taken
         if taken:
@@ -272,7 +285,9 @@ def _semaphore(options: Mapping[str, str]) -> Specification:
         return taken if answer is UNKNOWN else Refused("nobody held it")
 
     def describe(taken: int) -> str:
-        return ("held" if taken else "free") if permits == 1 else f"{taken} of {permits} permits taken"
+        if permits == 1:
+            return "held" if taken else "free"
+        return f"{taken} of {permits} permits taken"
 
     return Specification(0, step, describe=describe)
 

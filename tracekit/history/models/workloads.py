@@ -25,7 +25,9 @@ def _bag(state: tuple[Members, Members], f: str, argument: Any, answer: Any) -> 
     if answer is UNKNOWN:
         return state if f == "peek" else [state, *(_take(there, out, f, member) for member in dict.fromkeys(there))]
     if answer is None:
-        return state if not there else Refused(f"{_list(there)} {'was' if len(there) == 1 else 'were'} in it")
+        if not there:
+            return state
+        return Refused(f"{_list(there)} {'was' if len(there) == 1 else 'were'} in it")
     member = _member(answer)
     if (f == "receive" and member in out) or (f == "peek" and member in there):
         return state

@@ -83,7 +83,8 @@ def _of_each_type(column: AnyColumn, is_fixed: bool) -> Int64:
         return np.append(first, np.searchsorted(column.offsets, places, "right") - 1)
     if column.texts is not None:
         spellings = sum(matching(column.texts, pattern).astype(np.int64) << k for k, pattern in enumerate(SPELLINGS))
-        if len(sorts := np.unique(spellings)) == 1:
+        sorts = np.unique(spellings)
+        if len(sorts) == 1:
             return first
         of_rows = np.append(spellings, -1).astype(np.int8)[column.values]
         return np.array([(of_rows == sort).argmax() for sort in sorts], np.int64)
@@ -163,4 +164,6 @@ def _values(column: AnyColumn) -> list[Any]:
         values = [str(int(value)) if value.is_integer() else value for value in values]
     elif column.dtype.kind == "i":
         values = list(map(str, values))
-    return values if column.valid is None else [v if has else None for v, has in zip(values, present, strict=True)]
+    if column.valid is None:
+        return values
+    return [v if has else None for v, has in zip(values, present, strict=True)]

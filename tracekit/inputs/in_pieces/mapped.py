@@ -108,7 +108,12 @@ class Mapped(Dialect):
                 "its times"
             )
             guesses.append(doubt(evidence, "the two calls follow each other", reverses=(PASS,)))
-        made_up = {"op", "time_ns"} if self.has_intervals else {"op"} if OP_NAME in trace else set()
+        if self.has_intervals:
+            made_up = {"op", "time_ns"}
+        elif OP_NAME in trace:
+            made_up = {"op"}
+        else:
+            made_up = set()
         return Reading(replace(trace, inferred=(*trace.inferred, *guesses)), lines, frozenset(made_up))
 
     def _apply(self, file: Path, block: Block, excerpt: Excerpt) -> Trace:

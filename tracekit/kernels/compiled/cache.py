@@ -26,7 +26,8 @@ def say_once(message: str) -> None:
 
 def read(name: str) -> bytes | None:
     """Reads what `write` wrote under this name; None if it is missing or damaged, or if others can write to it."""
-    if (home := folder()) is None:
+    home = folder()
+    if home is None:
         return None
     try:
         with (home / name).open("rb") as file:

@@ -47,11 +47,13 @@ def load(object_file: bytes) -> tuple[int, object]:
         llvm.add_symbol(name, ctypes.cast(getattr(ctypes.pythonapi, name), ctypes.c_void_p).value)
     engine = llvm.create_mcjit_compiler(llvm.parse_assembly(""), _target())
     llvm.check_jit_execution()  # SELinux, for example, may forbid it.
-    if missing := sorted(name for name in undefined_symbols(object_file) if not llvm.address_of_symbol(name)):
+    missing = sorted(name for name in undefined_symbols(object_file) if not llvm.address_of_symbol(name))
+    if missing:
         raise LookupError(f"this system has no function {', '.join(missing)}")
     engine.add_object_file(llvm.ObjectFileRef.from_data(object_file))
     engine.finalize_object()
-    if not (address := engine.get_function_address(ENTRY)):
+    address = engine.get_function_address(ENTRY)
+    if not address:
         raise LookupError("the object file contains no kernel")
     return address, engine
 
@@ -61,7 +63,12 @@ def _target() -> Any:
     llvm.initialize_native_target()
     llvm.initialize_native_asmprinter()
     triple, cpu, features = processor()
-    reloc = "static" if triple.startswith("x86") else "pic" if triple.startswith("powerpc") else "default"
+    if triple.startswith("x86"):
+        reloc = "static"
+    elif triple.startswith("powerpc"):
+        reloc = "pic"
+    else:
+        reloc = "default"
     return llvm.Target.from_triple(triple).create_target_machine(cpu, features, 2, reloc, "jitdefault", jit=True)
 
 

@@ -89,7 +89,8 @@ class _Module:
             name = f"{function.__name__}.{len(self._callees)}"
             self._callees[key] = None
             self._callees[key] = _Function(self, function).translate(name, arguments)
-        if (callee := self._callees[key]) is None:
+        callee = self._callees[key]
+        if callee is None:
             raise Unsupported("a kernel cannot be recursive")
         returns = structure(callee.result)
         returned = code.compute(returns, f"call {returns} @{callee.name}({parameter_list(arguments)})")

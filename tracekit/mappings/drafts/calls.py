@@ -313,7 +313,8 @@ class _Calls:
             log.units[lasted] = log.units[start]
         if start and (end or (time and not lasted)):
             return {"start": start, "end": end or str(time)}
-        if not (stamp := start or end or time):
+        stamp = start or end or time
+        if not stamp:
             return {}
         if not lasted:
             return {"start": time, "end": end} if time and end else {"end": stamp}
@@ -377,7 +378,8 @@ class _Calls:
     def errors(self, *, alone: bool) -> list[Source]:
         """Returns the source that marks failed calls. A call with an unexplained error may have taken effect."""
         log = self.log
-        if error := log.take(log.named("error", [p for p in log.free() if not log.present(p)[self.rows()].all()])):
+        error = log.take(log.named("error", [p for p in log.free() if not log.present(p)[self.rows()].all()]))
+        if error:
             fine = {text: "ok" for text in log.words(error) if MISSING.fullmatch(text) or not text}
             return [log.source(error, values=fine, default="info", absent="ok" if alone else None)]
         if self.statuses or not (level := log.named("level")):

@@ -60,7 +60,12 @@ def with_questions(lines: list[str], questions: Iterable[Doubt]) -> list[str]:
             doubts.setdefault(key, doubt)
     for sort, target, question in doubts.values():
         ends = (k for k, line in enumerate([*lines, ""]) if not line or line.startswith(f"{as_key(target)} ="))
-        entry = clean(question) if isinstance(question, str) else question if len(question) > 1 else question[0]
+        if isinstance(question, str):
+            entry = clean(question)
+        elif len(question) > 1:
+            entry = question
+        else:
+            entry = question[0]
         lines.insert(next(k for k in ends if k > table), f"{sort}.{as_key(target)} = {inline(entry)}")
     if doubts and not any(line.startswith("# Answer each") for line in lines):
         lines.insert(
@@ -262,7 +267,8 @@ class _Trial:
 
     def leases(self) -> Iterator[Doubt]:
         """A lease is compared with times, so both units matter."""
-        if not (leases := self.sources("lock.lease_ns")):
+        leases = self.sources("lock.lease_ns")
+        if not leases:
             return
         if any(map(self.log.has_guessed_unit, self.sources("time_ns"))):
             for sort in BOTH:

@@ -30,7 +30,11 @@ def is_client(name: str) -> bool:
 def _rank(name: str) -> int:
     """Of two writers of one request, the one with the lower rank serves it."""
     is_server = has_word(name, "@server_files @server") or re.search(r"(?i)\b[nsr]-?\d", name)
-    return 0 if is_server else 2 if is_client(name) else 1
+    if is_server:
+        return 0
+    if is_client(name):
+        return 2
+    return 1
 
 
 def repeated_ids(ids: Mapping[str, Set[str]]) -> dict[str, set[str]]:

@@ -111,7 +111,11 @@ def outcome_of(text: str) -> str | None:
     if MISSING.fullmatch(text) or text.lower() in listed("@succeeded"):
         return "ok"
     if re.fullmatch(r"[2-5]\d\d", text):
-        return "ok" if text < "300" and text != "202" else "fail" if "400" <= text < "430" and text != "408" else "info"
+        if text < "300" and text != "202":
+            return "ok"
+        if "400" <= text < "430" and text != "408":
+            return "fail"
+        return "info"
     outcomes = {OUTCOMES.get(word) for word in split_words(text)}
     return next((outcome for outcome in ("info", "fail", "ok") if outcome in outcomes), None)
 

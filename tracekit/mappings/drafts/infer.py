@@ -135,7 +135,8 @@ def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[s
     """
     with collector_paused():
         logs = _samples(paths)
-        if len(kinds := _group(logs)) > 1:
+        kinds = _group(logs)
+        if len(kinds) > 1:
             raise TracekitError(
                 "TK210", "one mapping cannot read logs of several kinds", at=str(kinds[1][0]),
                 found="; ".join(listed([path.name for path in kind]) for kind in kinds),
@@ -178,7 +179,8 @@ def by_kind(paths: Sequence[Path]) -> list[list[Path]]:
 def _group(logs: Mapping[Path, bytes]) -> list[list[Path]]:
     kinds: dict[tuple[str, ...], list[Path]] = {}
     for path, data in logs.items():
-        if lines := [line.strip() for line in data[: 1 << 16].decode("utf-8", "replace").splitlines() if line.strip()]:
+        lines = [line.strip() for line in data[: 1 << 16].decode("utf-8", "replace").splitlines() if line.strip()]
+        if lines:
             objects = sum(line.startswith(("{", "[{")) for line in lines) * 2 > len(lines)
             kinds.setdefault(("JSON",) if objects else tuple(_header(lines)), []).append(path)
     return list(kinds.values())
@@ -290,7 +292,8 @@ def _draft_tables(
     if not lines or is_binary(logs[0]):
         raise _no_draft(files[0], first_line(logs[0]))
     drafts = (_with_layout(files, logs, written, paths, about) for written, paths in _layouts(files[0], lines))
-    if not (best := best_of((writer.parts.main.tables, writer) for writer in drafts if writer)):
+    best = best_of((writer.parts.main.tables, writer) for writer in drafts if writer)
+    if not best:
         raise _no_draft(files[0], shorten(lines[0]))
     return best[1].write(echoes)
 

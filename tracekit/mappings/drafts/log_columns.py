@@ -231,7 +231,12 @@ class LogColumns:
                 # The unit is not given, so choose the one in which a typical call has a plausible length.
                 numbers = (re.match(r"\d{1,19}(\.\d+)?", text) for text in plain_numbers(texts[path]))
                 typical = np.median([float(number[0]) for number in numbers if number] or 1)
-                units[path] = "s" if 0 < typical < 1 else "ms" if typical < 100_000 else "ns"
+                if 0 < typical < 1:
+                    units[path] = "s"
+                elif typical < 100_000:
+                    units[path] = "ms"
+                else:
+                    units[path] = "ns"
         return units
 
     def has_guessed_unit(self, path: str) -> bool:

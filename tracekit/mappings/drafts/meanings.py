@@ -143,7 +143,8 @@ def _views(
 
 def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tables | None:
     """Writes tables for rows that are events, with a protocol's fields, messages and clocks."""
-    if not (fields := find(log)):
+    fields = find(log)
+    if not fields:
         return None
     kind = None
     clocks = []

@@ -21,12 +21,8 @@ def _transmission(s: Sentence) -> tuple[str, int] | None:
     }
     if stated := [(act, verb) for act, verb in verbs.items() if verb is not None]:
         return min(stated, key=lambda action: action[1])
-    if (
-        (arrow := s.like(ARROWS)) is None
-        or arrow > 2
-        or s.positions("@channel")
-        or not s.is_process(s.name_after(arrow))
-    ):
+    arrow = s.like(ARROWS)
+    if arrow is None or arrow > 2 or s.positions("@channel") or not s.is_process(s.name_after(arrow)):
         return None
     return "send" if re.fullmatch(ARROW, s.at(arrow).text) else "receive", arrow
 
@@ -34,7 +30,8 @@ def _transmission(s: Sentence) -> tuple[str, int] | None:
 def _ends(s: Sentence, act: str) -> dict[str, int | None]:
     """Finds the peer, and who acts: ``to P2``, ``from P1``, ``P1 -> P2``, ``<- P1``, ``received by P2``."""
     to, origin = (first(*map(s.name_after, s.positions(word))) for word in ("to", "from"))
-    if (arrow := s.like(ARROWS)) is not None and s.is_process(after := s.name_after(arrow), numbers=True):
+    arrow = s.like(ARROWS)
+    if arrow is not None and s.is_process(after := s.name_after(arrow), numbers=True):
         if s.is_process(arrow - 1, numbers=True) and re.fullmatch(ARROW, s.at(arrow).text):
             to = first(to, after)
             origin = first(origin, arrow - 1)

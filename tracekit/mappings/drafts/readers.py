@@ -35,7 +35,12 @@ def _takes(s: Sentence, position: int) -> bool:
     if token.says("@identity") or s.at(position + 1).text in ("=", "->") or s.at(position + 1).says("@after_other"):
         return False
     earlier = [t for t in s.tokens[:position] if (t.words and not t.says("@articles")) or re.fullmatch(ARROW, t.text)]
-    before = token if len(token.words) > 2 else earlier[-1] if earlier else None
+    if len(token.words) > 2:
+        before = token
+    elif earlier:
+        before = earlier[-1]
+    else:
+        before = None
     named = s.value_after(position, loose=True) == following and not s.at(following).says("@state")
     if before is None:  # "leader in term 3"
         return not (named or s.positions("@news") or s.at(position + 1).says(r"\w{5,}")) and 1 < len(s.tokens) < 7
@@ -61,7 +66,8 @@ def leadership(s: Sentence) -> Reading | None:
     held = lock(s) if s.stated("@leadership") else None
     if held and held.meaning != "lock.extend":
         return Reading("leader" if held.meaning == "lock.grant" else "follower", held.verb)
-    if not (change := _role(s)):
+    change = _role(s)
+    if not change:
         return None
     opening = first(*(k for k in range(change[1]) if s.at(k).text == "(" and not s.at(k - 1).words))
     return Reading(*change, {"group": None if opening is None or s.at(opening - 1).variable else opening + 1})
@@ -123,12 +129,14 @@ def _apply(s: Sentence) -> Reading | None:
 
 def _tags(s: Sentence) -> Reading | None:
     """Reads the state with which a process begins each line: ``[term 3] [LEADER]``, ``[n1 term=3 leader]``."""
-    if not (tags := re.match(r"(?:[^\[\]]*\]|\[[^\]]*\]|\([^)]*\))(?: ?(?:\[[^\]]*\]|\([^)]*\)))*", s.text)):
+    tags = re.match(r"(?:[^\[\]]*\]|\[[^\]]*\]|\([^)]*\))(?: ?(?:\[[^\]]*\]|\([^)]*\)))*", s.text)
+    if not tags:
         return None
     head = replace(s, tokens=tuple(tokenize(tags[0])))
     role = first(*head.positions("@role")) if not s.positions("@news @higher") else None
     meaning = "term" if role is None else next(ROLES[word] for word in head.at(role).words if word in ROLES)
-    return Reading(meaning, role or term, {"term": term}) if (term := _term(head)) else None
+    term = _term(head)
+    return Reading(meaning, role or term, {"term": term}) if term else None
 
 
 def raft(s: Sentence) -> Reading | None:
@@ -172,7 +180,8 @@ def _lock_action(s: Sentence) -> tuple[str, int] | None:
         return None
     if not (brief or s.like(r"\S*\blocks?/\S+") or s.about("@lock @locked")):
         return None
-    if not (action := s.action("lock")) and not s.like(DURATION) and (verb := s.stated_verb("@took")) is not None:
+    action = s.action("lock")
+    if not action and not s.like(DURATION) and (verb := s.stated_verb("@took")) is not None:
         action = "grant", verb
     if not action and s.positions("failed") and (renew := s.positions("@verbs.lock.extend")):
         return "expire", renew[0]
@@ -211,7 +220,8 @@ def _lock_mode(s: Sentence) -> int | None:
 
 def lock(s: Sentence) -> Reading | None:
     """Reads grants and releases of locks."""
-    if not (action := _lock_action(s)):
+    action = _lock_action(s)
+    if not action:
         return None
     meaning, verb = action
     token = s.labelled("@lock.token")
@@ -229,7 +239,8 @@ def job(s: Sentence) -> Reading | None:
     begins = s.stated_verb("@job_begins")
     if begins is None and s.at(0).says("@job") and s.tokens[-1].says("@vague_role"):  # "job active", not "active job"
         begins = s.stated_verb("@vague_role")
-    if (verb := first(*ends, begins)) is None or not s.about("@job"):
+    verb = first(*ends, begins)
+    if verb is None or not s.about("@job"):
         return None
     named = first(s.labelled("@job"), *(s.value_after(k, loose=True) for k in s.positions("@job")))
     if named is not None and s.at(named + 1).text == "[":  # the job's class is followed by its id
@@ -239,7 +250,8 @@ def job(s: Sentence) -> Reading | None:
 
 def partition(s: Sentence) -> Reading | None:
     """Reads appends to partitions, deliveries from them, and their assignment to consumers."""
-    if not (action := s.action("partition")) or not s.about("@partition offset"):
+    action = s.action("partition")
+    if not action or not s.about("@partition offset"):
         return None
     name = s.labelled("@partition")
     topic = s.labelled("topic", loose=True)
@@ -260,7 +272,8 @@ def partition(s: Sentence) -> Reading | None:
 
 def queue(s: Sentence) -> Reading | None:
     """Reads operations on a queue, and the generation of ids."""
-    if not (action := s.action("queue")):
+    action = s.action("queue")
+    if not action:
         return None
     name = s.labelled("queue", loose=True)
     member = first(s.labelled("@member"), s.like(NAME, action[1] + 1))
@@ -281,7 +294,8 @@ def call(s: Sentence) -> Reading | None:
         "took": s.like(DURATION),
         "served_by": first(*(s.value_after(k) for k in s.positions("@server") if k > verb)),
     }
-    if (dots := s.like(r"\.")) and s.at(dots + 1).text == "." and s.at(dots + 2).text.isdecimal():  # 4..7
+    dots = s.like(r"\.")
+    if dots and s.at(dots + 1).text == "." and s.at(dots + 2).text.isdecimal():  # 4..7
         slots |= {"start": dots - 1, "end": dots + 2}
     says = [k for k in s.positions("@outcomes") if k not in slots.values() and s.at(k + 1).text != "="]
     says = [k for k in says if not s.at(k).says("@levels") or s.at(k).says("@error_levels")]
@@ -327,13 +341,15 @@ def statement(s: Sentence) -> Reading | None:
     if s.positions("@sql_clause") and (sql := s.positions("@sql")):
         return _sql(s, sql[0])
     slots = {"txn": first(s.labelled("@commit.txn"), s.like(r"T\d+"))}
-    if partly := s.positions("savepoint") or [k for k in s.positions("rollback") if s.at(k + 1).says("to")]:
+    partly = s.positions("savepoint") or [k for k in s.positions("rollback") if s.at(k + 1).says("to")]
+    if partly:
         return Reading("savepoint ok", partly[0], slots)
     if bound := s.action("transaction"):
         return Reading(f"{bound[0]} ok", bound[1], slots)
     if failed := s.stated("commit"):
         return Reading("commit info", failed[0], slots)
-    return (reading := call(s)) and reading.with_slots(slots)
+    reading = call(s)
+    return reading and reading.with_slots(slots)
 
 
 def _sql(s: Sentence, verb: int) -> Reading:
@@ -348,7 +364,8 @@ def _sql(s: Sentence, verb: int) -> Reading:
 
 def _reply(s: Sentence) -> Reading | None:
     """Reads a response that does not name its call: ``<- OK``, ``reply: 5``."""
-    if not (mark := re.match(rf"(?i)(?:<[-=<]*|←|(?:\w+ )?(?:{any_of('@reply').pattern}):?) ", s.text)):
+    mark = re.match(rf"(?i)(?:<[-=<]*|←|(?:\w+ )?(?:{any_of('@reply').pattern}):?) ", s.text)
+    if not mark:
         return None
     rest = s.text[mark.end() :]
     if not rest.isdecimal() and (outcome := outcome_of(rest)):
@@ -358,7 +375,8 @@ def _reply(s: Sentence) -> Reading | None:
 
 def broadcast(s: Sentence) -> Reading | None:
     """Reads broadcasts and their deliveries."""
-    if not (action := s.action("broadcast")):
+    action = s.action("broadcast")
+    if not action:
         return None
     named = first(s.labelled("@message_label"), s.value_after(action[1], loose=True))
     return Reading(f"broadcast.{action[0]}", action[1], {"message_id": named})

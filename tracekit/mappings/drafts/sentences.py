@@ -219,7 +219,8 @@ def tokenize(text: str) -> Iterator[Token]:
     end = clause = 0
     structures = printed_structures(text, json=True)
     for _ in range(MAX_TOKENS):
-        if not (match := _TOKEN.search(text, end)):
+        match = _TOKEN.search(text, end)
+        if not match:
             return
         piece = match[0]
         kind = match.lastgroup

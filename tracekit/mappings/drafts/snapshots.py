@@ -257,7 +257,8 @@ class _Snapshots:
             "channel_state": summed,
         }
         for name in events.keys() & values.keys():
-            if (path := values[name]) and events[name]:
+            path = values[name]
+            if path and events[name]:
                 fields["snapshot.value"].append(self.number(path, when={MEANING: events[name]}))
         if channels := events.get("channel_state", []) + events.get("in_channel", []):
             paths = dict.fromkeys(filter(None, [self.sender, None if is_first else exchange.peers.get(RECEIVE)]))
@@ -290,7 +291,8 @@ class _Snapshots:
         unless = {
             path: sorted(some) for path, some in sorts.items() if some.isdisjoint(log.cells(path)[k] for k in rows)
         }
-        if path := next((p for p in log.paths if is_named(p, "snapshot.id") and all(self.plain(p, rows))), None):
+        path = next((p for p in log.paths if is_named(p, "snapshot.id") and all(self.plain(p, rows))), None)
+        if path:
             return log.source(log.take(path), unless=unless or None)
         repeats = min(Counter(self.channel[k] for k in self.arrivals).values()) > 1
         return {"constant": 1} | ({"unless": unless} if unless else {}) | ({"per": "channel"} if repeats else {})
@@ -301,7 +303,8 @@ class _Snapshots:
         balances = []
         if initial := self.number_in(self.rows("init"), "balance", "amount"):
             balances.append(self.number(initial, when={MEANING: self.meanings("init")}))
-        if (balance := self.number_in(self.transfers, "balance")) and balance != self.amount:
+        balance = self.number_in(self.transfers, "balance")
+        if balance and balance != self.amount:
             balances.append(self.number(balance, **messages))
         held = {
             self.exchange.who[k]: int(text or 0)

@@ -131,7 +131,8 @@ def _refuse(events: Events, log: Log, is_wrong: Bool, summary: str, advice: str)
 def _with_arguments(events: Events) -> Events:
     """The argument of a cas is the list of its old and its new value."""
     columns = dict(events.columns)
-    if (old := columns.pop("old", None)) is not None:
+    old = columns.pop("old", None)
+    if old is not None:
         is_swap = old.present & _column(events, "f").among(("cas",))
         value = _column(events, "value")
         columns["value"] = Values.listed([old.only(is_swap), value.only(is_swap)]).or_else(value)

@@ -114,7 +114,8 @@ def _name_components(trace: Trace, clocks: ListColumn, width: int, mentioned: Co
     owners = _owners(trace, clocks)
     if len(owners) >= width:
         return _order_by_ticks(trace, clocks, owners)
-    if len(everyone := {*trace.processes, *mentioned}) == width:
+    everyone = {*trace.processes, *mentioned}
+    if len(everyone) == width:
         return in_natural_order(everyone)
     numbers = {number_of(name): name for name in owners}
     choices = [

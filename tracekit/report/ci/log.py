@@ -26,7 +26,12 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
         number = "".join(re.findall(r"#\d+$", run.result.trace.path)) if "#" not in run.name else ""
         return _labelled(run.status, f"{run.name}{number}   {caveats(run.result)}".rstrip(), style)
     known = run.status is Status.ACCEPTED and not verbose
-    blocks = [f"\n== {run.name}"] if among > 1 else [run.name] if known else []
+    if among > 1:
+        blocks = [f"\n== {run.name}"]
+    elif known:
+        blocks = [run.name]
+    else:
+        blocks = []
     if not known:
         blocks.append(render(run.result if verbose else run.remaining, style, verbose, width))
     notes = [

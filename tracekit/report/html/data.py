@@ -360,7 +360,8 @@ def _drawn(
     shown: list[dict[str, Any]] = []
     culprit = -1
     for number, (step, role) in enumerate(steps, 1):
-        if (event := columns.of(step.event)) is None:
+        event = columns.of(step.event)
+        if event is None:
             continue
         culprit = len(shown) if role == "culprit" else culprit
         message = [columns.of(end) for end in step.message or ()]

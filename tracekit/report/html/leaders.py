@@ -24,7 +24,11 @@ def leaders_picture(facts: Mapping[str, Any], execution: Execution) -> dict[str,
     last = times.end - times.origin if timed else len(execution.trace) - 1
 
     def place_of_row(row: int | None) -> int | None:
-        return last if row is None else times.at(row) if timed else int(numbering.position[row])
+        if row is None:
+            return last
+        if timed:
+            return times.at(row)
+        return int(numbering.position[row])
 
     def place(period: Mapping[str, Any], end: str) -> int:
         return int(period[f"{end}, ns"] - times.origin if timed else place_of_row(numbering.row_of(period[end])) or 0)

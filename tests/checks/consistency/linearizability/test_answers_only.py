@@ -44,7 +44,11 @@ def by_definition(rows: list[Row]) -> str:
         )
         for chosen in product(*starts)
     }
-    return "holds" if all(answers) else "unknown" if any(answers) else "violated"
+    if all(answers):
+        return "holds"
+    if any(answers):
+        return "unknown"
+    return "violated"
 
 
 def test_a_verdict_is_that_of_all_possible_starts(tmp_path: Path, search: Search) -> None:

@@ -67,7 +67,12 @@ def _call(
 ) -> tuple[str, Any]:
     if model == "set":
         f = rng.choice(("add", "remove", "contains", "contains"))
-        used = added if f == "add" else removed if f == "remove" else set()
+        if f == "add":
+            used = added
+        elif f == "remove":
+            used = removed
+        else:
+            used = set()
         value = rng.choice(fresh[:3])
         if value in used:
             return "contains", value

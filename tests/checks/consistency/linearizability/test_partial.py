@@ -56,7 +56,11 @@ def follows(subhistories: Subhistories, state: int, entry: int) -> set[int]:
     a = subhistories.actions
     if a.calls is not None:
         after = a.values.successors(state, int(a.argument[entry]))
-        return set(after) if a.effect[entry] == COMPUTED else {state} if after else set()
+        if a.effect[entry] == COMPUTED:
+            return set(after)
+        if after:
+            return {state}
+        return set()
     if a.equals[entry] not in (ANY, state):
         return set()
     return {state if a.effect[entry] == ANY else int(a.effect[entry])}

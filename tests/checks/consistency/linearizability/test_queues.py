@@ -90,7 +90,10 @@ def many_values(model: str, clients: int) -> list[Op]:
         if ops[i].f == put:
             members.append(ops[i].argument)
         else:
-            answer = members.pop(0 if model == "queue" else -1) if members else None
+            if members:
+                answer = members.pop(0 if model == "queue" else -1)
+            else:
+                answer = None
             ops[i] = replace(ops[i], argument=None, answer=answer)
     return ops
 

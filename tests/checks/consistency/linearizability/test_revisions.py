@@ -80,7 +80,10 @@ def judge(ops: list[Numbered], model: str) -> CheckResult:
         row: dict[str, Any] = {"process": f"c{number}", "f": op.f, "key": "k"}
         assert op.start is not None and op.end is not None
         rows.append((op.start, 0, row | {"kind": "invoke", "value": text(op.argument), "true_time_ns": op.start}))
-        answer = text(op.answer if op.f == "read" else op.argument) if op.outcome == "ok" else None
+        if op.outcome == "ok":
+            answer = text(op.answer if op.f == "read" else op.argument)
+        else:
+            answer = None
         told = {"kind": op.outcome, "value": answer, "true_time_ns": op.end, "history.revision": op.revision}
         rows.append((op.end, 1, row | told))
     builder = TraceBuilder()

@@ -19,7 +19,12 @@ from tracekit.execution import Budget
 def random_op(rng: random.Random) -> Op:
     f = rng.choice(("read", "write", "write", "cas"))
     start = rng.randint(0, 12)
-    argument = [rng.randint(1, 2), rng.randint(1, 2)] if f == "cas" else rng.randint(1, 2) if f == "write" else None
+    if f == "cas":
+        argument = [rng.randint(1, 2), rng.randint(1, 2)]
+    elif f == "write":
+        argument = rng.randint(1, 2)
+    else:
+        argument = None
     outcome = "info" if rng.random() < 0.1 else "ok"
     return Op(f, argument, rng.randint(1, 2) if f == "read" else None, outcome, start, start + rng.randint(0, 6))
 

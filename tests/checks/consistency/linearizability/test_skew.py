@@ -59,7 +59,12 @@ def history(rng: random.Random, unique: bool, functions: tuple[str, ...], values
             start = moment + rng.randint(0, 3)
             moment = start + rng.randint(0, 3)
             outcome = rng.choice(("ok",) * 5 + ("info",))
-            argument = None if f in ANSWERED else [rng.choice(values), value] if f == "cas" else value
+            if f in ANSWERED:
+                argument = None
+            elif f == "cas":
+                argument = [rng.choice(values), value]
+            else:
+                argument = value
             if unique and f == "write":
                 argument = 10 * client + turn + 1
             if unique and f == "read":
@@ -83,7 +88,10 @@ def judge(calls: list[Call], model: str, skew: int) -> CheckResult:
     for call in calls:
         row: dict[str, Any] = {"process": f"c{call.client}", "f": call.f}
         rows.append((call.start, 1, row | {"kind": "invoke", "value": text(call.argument), "time_ns": call.start}))
-        answer = text(call.answer if call.f in ANSWERED else call.argument) if call.outcome == "ok" else None
+        if call.outcome == "ok":
+            answer = text(call.answer if call.f in ANSWERED else call.argument)
+        else:
+            answer = None
         rows.append((call.end, 0, row | {"kind": call.outcome, "value": answer, "time_ns": call.end}))
     builder = TraceBuilder()
     by_client = sorted(rows, key=lambda entry: str(entry[2]["process"]))  # stable: each client's rows in its own order

@@ -134,7 +134,12 @@ def swaps(rng: random.Random) -> list[Call]:
         before = value
         f = rng.choice(("read", "write", "cas"))
         value = value if f == "read" else number
-        argument = None if f == "read" else f"[{before},{number}]" if f == "cas" else number
+        if f == "read":
+            argument = None
+        elif f == "cas":
+            argument = f"[{before},{number}]"
+        else:
+            argument = number
         calls.append((client, f, argument, before if f == "read" else argument))
     return [*calls, ("b", "read", None, value)]
 

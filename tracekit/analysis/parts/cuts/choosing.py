@@ -51,7 +51,8 @@ def of_domain(domain: str) -> Rows:
 
     def choose(piece: Trace) -> Bool:
         chosen = having(piece, *(name for name in piece.columns if name.startswith(f"{domain}.")))
-        if (names := piece.get("name")) is not None and names.texts is not None:
+        names = piece.get("name")
+        if names is not None and names.texts is not None:
             ours = matching(names.texts, rf"^{domain}\.")
             chosen |= np.append(ours, False)[names.values]
         return chosen | stops(piece) | piece.is_kind(Kind.FAULT)

@@ -108,7 +108,8 @@ def _label_by_key(piece: Trace, final: bool) -> Labels:
     start = np.where(invoke >= 0, invoke, completion)
     end = np.where(completion >= 0, completion, invoke)
     key = np.where(labels[start] >= 0, labels[start], labels[end])
-    numbered = np.zeros(len(start), np.bool_) if (op := piece.get("op")) is None else op.has(start)
+    op = piece.get("op")
+    numbered = np.zeros(len(start), np.bool_) if op is None else op.has(start)
     headless = invoke < 0
     unanswered = completion < 0
     waits = first_of_each(np.ones(len(start), np.bool_), piece.process[start])

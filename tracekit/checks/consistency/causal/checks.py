@@ -127,7 +127,8 @@ def _check_causal_order(history: SessionHistory, beyond: Callable[[CausalOrder],
         ]
         return SessionFindings(stale, len(wrong), doubts, rests_on=(order.words,))
     result = beyond(order)
-    if (unfinished := order.conflicts[1]) and not result.total:
+    unfinished = order.conflicts[1]
+    if unfinished and not result.total:
         tried = _advise_budget(history.execution.options) if unfinished.code is Why.BUDGET else ()
         return SessionFindings(reasons=(*doubts, unfinished), tried=tried, rests_on=(order.words,))
     certificate = result.certificate if order.reader == ALL else None

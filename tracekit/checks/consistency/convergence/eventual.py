@@ -83,11 +83,10 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
 
 
 def _why_not_quiescent(disagreeing: list[int]) -> Statement:
-    seen = (
-        f"; the last reads of {len(disagreeing)} key{'s' if len(disagreeing) > 1 else ''} differ so far"
-        if disagreeing
-        else ""
-    )
+    if disagreeing:
+        seen = f"; the last reads of {len(disagreeing)} key{'s' if len(disagreeing) > 1 else ''} differ so far"
+    else:
+        seen = ""
     return Statement(Why.NOT_SETTLED, f"the run is not marked quiescent, and no bounds.{SETTLE} is declared{seen}")
 
 

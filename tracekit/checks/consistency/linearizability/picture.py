@@ -103,9 +103,12 @@ def _linearize_others(
     current = int(part.initial[0]) if not late else ANY
     for entry in order.tolist():
         a = part.actions
-        current = (
-            int(a.effect[entry]) if a.effect[entry] != ANY else int(a.equals[entry]) if current == ANY else current
-        )
+        if a.effect[entry] != ANY:
+            current = int(a.effect[entry])
+        elif current == ANY:
+            current = int(a.equals[entry])
+        else:
+            current = current
         values[entry] = a.values.text(current) if current not in (ANY, ABSENT) else "nil"
     return order, values
 

@@ -188,7 +188,8 @@ def find_excusing_skew(subhistories: Subhistories, key: int, skew: int, budget: 
     ended = a.end[a.end != NEVER]
     low = skew
     high = max(skew + 1, int(a.start.max()) - int(ended.min())) if len(ended) else skew + 1
-    if (answer := broken(high)) is not False:
+    answer = broken(high)
+    if answer is not False:
         return {"linearizable_from_skew_ns": None} if answer else {"broken_with_skew_ns": low}
     while high - low > 1 and budget.left > 0:
         middle = (low + high) // 2

@@ -64,7 +64,10 @@ class WritePair:
         if self.axiom is Axiom.MONOTONIC_READS:
             return f"{history.who(self.read)} read {first} and later {second} from {place}"
         did = f"{history.who(self.end)} {'read' if self.axiom is Axiom.WRITES_FOLLOW_READS else 'wrote'} {first}"
-        where = "" if before == place else f" {'from' if self.axiom is Axiom.WRITES_FOLLOW_READS else 'to'} {before}"
+        if before == place:
+            where = ""
+        else:
+            where = f" {'from' if self.axiom is Axiom.WRITES_FOLLOW_READS else 'to'} {before}"
         return f"{did}{where} and then wrote {second} to {place}"
 
     def ties(self) -> list[Tie]:

@@ -84,7 +84,8 @@ def _hand_on_votes(handover: Handover) -> None:
     handover.doubt_forgotten(forgotten.VOTE, at[is_vote & (term < _floors(handover, who, term, at)[who])])
     # A response that names no receiver turns out to be a vote only when it arrives.
     unaddressed = votes.at[~handover.new[votes.at] & ~raft.present("peer")[votes.at]]
-    if len(unaddressed := unaddressed[raft.named(RESPONSE)[unaddressed] & raft.kind(Kind.SEND)[unaddressed]]):
+    unaddressed = unaddressed[raft.named(RESPONSE)[unaddressed] & raft.kind(Kind.SEND)[unaddressed]]
+    if len(unaddressed):
         handover.doubt(forgotten.RESPONSE, np.flatnonzero(isin(handover.send_of, unaddressed)))
     for unclear in raft.own_votes[1][~handover.new[raft.own_votes[1]]].tolist():
         same = (votes.voter == raft.process[unclear]) & (votes.term == raft.term[unclear])

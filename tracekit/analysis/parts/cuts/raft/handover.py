@@ -109,7 +109,8 @@ class Handover:
 
         also_exempt: further rules that can do without it, in this run.
         """
-        if len(at := at[self.new[at]]):
+        at = at[self.new[at]]
+        if len(at):
             forgotten = replace(forgotten, exempt=(*forgotten.exempt, *also_exempt))
             self._touches.setdefault(forgotten, np.zeros(len(self.new), np.bool_))[self.raft.rows[at]] = True
 

@@ -312,7 +312,8 @@ class LogEnds:
         logs = self.logs
         old = np.flatnonzero(~handover.new)
         falls = old[(raft.commit[old] < raft.before(raft.commit)[old]) & (raft.commit[old] >= 0) & ~raft.restart[old]]
-        if len(falls := falls[raft.may_have_restarted(falls)]):
+        falls = falls[raft.may_have_restarted(falls)]
+        if len(falls):
             handover.retract(["raft.commit-index-monotonic"], isin(np.arange(len(self.end)), falls))
         since = handover.highest(np.arange(len(self.end)), logs.changed & ~handover.new)[raft.process[old]]
         refuted = old[(old >= since) & (since >= 0) & logs.is_refuted(old)]

@@ -56,7 +56,8 @@ def decide(subhistories: Subhistories) -> Findings:
         if one.repeated:
             declined.add(key)
             continue
-        if (order := one.order(NEVER)) is not None:
+        order = one.order(NEVER)
+        if order is not None:
             orders[key] = one.subhistories.actions.operation[order]
             continue
         ends = sorted({one.end[read] for read in one.members})
@@ -151,7 +152,8 @@ class _Growing:
             text = f"{who} read a state of {place} that contradicts the other reads"
             shown = others[-2:]
             for other in others:
-                if (here := returned - self.members[other]) and (there := self.members[other] - returned):
+                here = returned - self.members[other]
+                if here and (there := self.members[other] - returned):
                     mine = min(here)
                     theirs = min(there)
                     text = f"{who} read {place} with {mine} but without {theirs}"

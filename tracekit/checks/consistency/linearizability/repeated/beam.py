@@ -101,7 +101,8 @@ class Sweep:
                 after = self._advance(before, entry)
                 following = {e: bit for e, bit in self.open.items() if e != entry}
             else:
-                bit = ~(taken := sum(self.open.values())) & (taken + 1)
+                taken = sum(self.open.values())
+                bit = ~taken & (taken + 1)
                 following = dict(sorted([*self.open.items(), (entry, bit)], key=lambda item: self.end[item[0]]))
                 self.open = following
                 after = {self.on_invoke(configuration, entry): None for configuration in before}

@@ -79,7 +79,12 @@ class Queue(Sweep):
                 yield from self._drain(configuration)
             return
         for ready in (configuration, *self._drain(configuration)):
-            after = [ready] if entry in ready[2] else [] if self.answer[entry] == ABSENT else self._apply(ready, entry)
+            if entry in ready[2]:
+                after = [ready]
+            elif self.answer[entry] == ABSENT:
+                after = []
+            else:
+                after = self._apply(ready, entry)
             for members, head, done in after:
                 yield members, head, done - {entry}
             if ready is configuration and entry in configuration[2]:

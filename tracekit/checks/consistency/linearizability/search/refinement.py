@@ -77,7 +77,8 @@ class _Refinement:
                 return sweep.give_up(sweep.limit)
             if status == STUCK and not sweep.dropped:
                 return sweep.stuck(0)
-            if (outcome := self._overcome(sweep.event)) is not None:
+            outcome = self._overcome(sweep.event)
+            if outcome is not None:
                 return outcome
             self._save()
         return None
@@ -119,7 +120,8 @@ class _Refinement:
             if self._all_states is None:  # Nothing else can refute the key, so the exact sweep gets most of the work.
                 steps = max(steps, GROWTH * (sweep.spent - spent_before))
             # Only the exact sweep can name just the values that were possible, so it goes first.
-            if stuck := self._refute_exactly(obstacle, steps) or self._refute_nearby(obstacle, turn):
+            stuck = self._refute_exactly(obstacle, steps) or self._refute_nearby(obstacle, turn)
+            if stuck:
                 return stuck
             later = later or self._look_ahead(last, turn)
             if later and turn >= PATIENCE:
