@@ -51,9 +51,13 @@ BASELINES = {
     "click": [*PYTHON, "import click"],
 }
 PEERS = {
-    "PORCUPINE": "porcupine", "FASTLIN": "fastlin", "AWDIT_RC": "plume", "AWDIT_CC": "plume", "VERISTRONG": "bincode",
+    "PORCUPINE": "porcupine",
+    "FASTLIN": "fastlin",
+    "AWDIT_RC": "plume",
+    "AWDIT_CC": "plume",
+    "VERISTRONG": "bincode",
     "GO_ELLE": "edn",
-}  # fmt: skip
+}
 """The format that each peer reads. Porcupine needs its own only in place of Parquet."""
 PARQUET = "Parquet"
 LATER_RUN = "later run"

@@ -183,13 +183,25 @@ def otlp(n: int) -> Iterator[str]:
             start = 17 * 10**17 + request * 10**6
             took = (10 + request * 7 % 31) * 10**6
             for depth, (service, kind) in enumerate(hops):
-                spans[service].append({
-                    "traceId": ids[1] + ids[2], "spanId": ids[depth + 1], "parentSpanId": ids[depth],
-                    "name": "GET /item", "kind": kind, "startTimeUnixNano": str(start + depth * 10**6),
-                    "endTimeUnixNano": str(start + took - depth * 10**6), "status": {},
-                    "attributes": attributes({"http.request.method": "GET", "url.path": f"/item/{request % 1000}",
-                                              "http.response.status_code": 200}),
-                })  # fmt: skip
+                spans[service].append(
+                    {
+                        "traceId": ids[1] + ids[2],
+                        "spanId": ids[depth + 1],
+                        "parentSpanId": ids[depth],
+                        "name": "GET /item",
+                        "kind": kind,
+                        "startTimeUnixNano": str(start + depth * 10**6),
+                        "endTimeUnixNano": str(start + took - depth * 10**6),
+                        "status": {},
+                        "attributes": attributes(
+                            {
+                                "http.request.method": "GET",
+                                "url.path": f"/item/{request % 1000}",
+                                "http.response.status_code": 200,
+                            }
+                        ),
+                    }
+                )
         resources = [
             {"resource": {"attributes": attributes({"service.name": service})}, "scopeSpans": [{"spans": some}]}
             for service, some in spans.items()

@@ -28,11 +28,19 @@ SHIVIZ = "ShiViz, measured earlier on 10,000 events: usable after 10,200 ms, 48,
 LIMITS: dict[str, dict[str, float]] = {
     "raft-tiny.parquet": {"usable, ms": 1000},
     "raft.parquet": {
-        "file, MB": 12, "first picture, ms": 1000, "usable, ms": 3000, "zoom frame, ms": 50, "pan frame, ms": 50,
-        "click, ms": 150, "heap, MB": 400, "longest freeze, ms": 200, "cursor step, ms": 50, "cursor jump, ms": 50,
+        "file, MB": 12,
+        "first picture, ms": 1000,
+        "usable, ms": 3000,
+        "zoom frame, ms": 50,
+        "pan frame, ms": 50,
+        "click, ms": 150,
+        "heap, MB": 400,
+        "longest freeze, ms": 200,
+        "cursor step, ms": 50,
+        "cursor jump, ms": 50,
     },
     "clocks.parquet": {"written, s": 60, "file, MB": 25, "usable, ms": 3000},
-}  # fmt: skip
+}
 VISITS = 3
 WATCH = """window.longest = 0;
 window.when = {};

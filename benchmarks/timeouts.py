@@ -72,12 +72,14 @@ def summarize(trials: list[Trial]) -> str:
     theirs = [trial for trial in trials if trial.theirs is not None]
     different = [trial.seed for trial in theirs if trial.ours in DECIDED and trial.ours != trial.theirs]
     seconds = [trial.our_seconds for trial in trials]
-    return "\n".join([
-        f"Of {len(trials)} histories, tracekit decided {len(ours)} and Porcupine {len(theirs)}.",
-        f"Violated: {sum(trial.ours == 1 for trial in trials)}. Seeds with different verdicts: {different}.",
-        f"Beyond start-up, tracekit took a median of {median(seconds):.2f} s and at most {max(seconds):.2f} s.",
-        f"Seeds on which it was too slow: {[trial.seed for trial in trials if trial.is_slow]}.",
-    ])  # fmt: skip
+    return "\n".join(
+        [
+            f"Of {len(trials)} histories, tracekit decided {len(ours)} and Porcupine {len(theirs)}.",
+            f"Violated: {sum(trial.ours == 1 for trial in trials)}. Seeds with different verdicts: {different}.",
+            f"Beyond start-up, tracekit took a median of {median(seconds):.2f} s and at most {max(seconds):.2f} s.",
+            f"Seeds on which it was too slow: {[trial.seed for trial in trials if trial.is_slow]}.",
+        ]
+    )
 
 
 def main() -> None:

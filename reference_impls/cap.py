@@ -38,8 +38,11 @@ def main() -> None:
         if not any(claim.startswith(CLIENT_CLAIMS) for claim in protocol.claims):
             continue
         sums = measure(protocol, arguments.seeds, arguments.operations)
-        lost = [what for what, number in (("availability", sums["unanswered"]), ("consistency", sums["stale_reads"]))
-                if number]  # fmt: skip
+        lost = [
+            what
+            for what, number in (("availability", sums["unanswered"]), ("consistency", sums["stale_reads"]))
+            if number
+        ]
         counts = f"{sums['partitions']:>10}{sums['requests']:>10}{sums['unanswered']:>12}{sums['stale_reads']:>13}"
         print(f"{name:<16}{counts}   {' and '.join(lost) or 'nothing'}")
 

@@ -52,10 +52,14 @@ def test_a_log_with_pairs_needs_no_mapping(name, exit_code, tmp_path):
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize(("name", "asked"), [
-    ("queue.fastlin", {"check": "consistency.linearizable"}), ("stack.fastlin", {"check": "consistency.linearizable"}),
-    ("snapshot-10k.bincode", {"expect": "strong-session-snapshot"}),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("name", "asked"),
+    [
+        ("queue.fastlin", {"check": "consistency.linearizable"}),
+        ("stack.fastlin", {"check": "consistency.linearizable"}),
+        ("snapshot-10k.bincode", {"expect": "strong-session-snapshot"}),
+    ],
+)
 def test_peers_get_valid_histories(name, asked, tmp_path):
     assert analyze(small(name, tmp_path), **asked)
 

@@ -320,10 +320,15 @@ class TestNesting:
         assert_refused(capped(f"analyze run.log --from {mapping}"), "TK117", f"{MAX_DEPTH} levels")
 
     @pytest.mark.sweep(quick=1)
-    @pytest.mark.parametrize(("name", "option", "code", "form"), [
-        ("m.toml", "--from", "TK204", "x = {}"), ("settings.toml", "--config", "TK340", "x = {}"),
-        ("known.json", "--baseline", "TK344", '{{"x": {}}}'), ("run.jsonl", "", "TK107", '{{"tracekit.run": {}}}\n'),
-    ])  # fmt: skip
+    @pytest.mark.parametrize(
+        ("name", "option", "code", "form"),
+        [
+            ("m.toml", "--from", "TK204", "x = {}"),
+            ("settings.toml", "--config", "TK340", "x = {}"),
+            ("known.json", "--baseline", "TK344", '{{"x": {}}}'),
+            ("run.jsonl", "", "TK107", '{{"tracekit.run": {}}}\n'),
+        ],
+    )
     def test_settings_and_metadata(self, name: str, option: str, code: str, form: str) -> None:
         line = f"analyze run.jsonl {option} {name if option else ''}"
         for depth, analyze in ((MAX_DEPTH, capped), (MB, run)):
@@ -442,10 +447,13 @@ class TestProcesses:
         assert_refused(capped("show run.parquet", 2500 * MB), "TK117", "too many processes", f"{len(names):,}")
 
     @pytest.mark.slow
-    @pytest.mark.parametrize(("entries", "code", "line"), [
-        (vectors.MAX_ENTRIES, "TK207", '{{"process": "p{0}", "kind": "internal", "vclock": {{"p{0}": 1}}}}\n'),
-        (vector_clocks.MAX_ENTRIES, "TK205", 'p{0} {{"p{0}":1}}\nstarts\n'),
-    ])  # fmt: skip
+    @pytest.mark.parametrize(
+        ("entries", "code", "line"),
+        [
+            (vectors.MAX_ENTRIES, "TK207", '{{"process": "p{0}", "kind": "internal", "vclock": {{"p{0}": 1}}}}\n'),
+            (vector_clocks.MAX_ENTRIES, "TK205", 'p{0} {{"p{0}":1}}\nstarts\n'),
+        ],
+    )
     def test_entries_of_vector_clocks(self, entries: int, code: str, line: str) -> None:
         processes = next(count for count in range(MB) if count * (count + 1) // 2 > entries)
         save({"log": "".join(map(line.format, range(processes)))})

@@ -147,10 +147,15 @@ class TestHostileTexts:
 
 class TestOutputs:
     @pytest.mark.slow
-    @pytest.mark.parametrize("line", [
-        "ln -s loop loop; {} --report loop", "{} --report r.html --assets /dev/null/x",
-        "ulimit -f 0; {} --baseline b.json --update-baseline", "ulimit -f 0; {} --report r.html --assets .",
-    ])  # fmt: skip
+    @pytest.mark.parametrize(
+        "line",
+        [
+            "ln -s loop loop; {} --report loop",
+            "{} --report r.html --assets /dev/null/x",
+            "ulimit -f 0; {} --baseline b.json --update-baseline",
+            "ulimit -f 0; {} --report r.html --assets .",
+        ],
+    )
     def test_the_verdict_and_old_files_survive(self, tmp_path: Path, line: str) -> None:
         (tmp_path / "style.css").write_text("old")
         done = shell(line.format("tracekit analyze raft-figure8 --format json"), tmp_path)

@@ -78,8 +78,9 @@ class Schedule:
         nemesis.begin(self.names, self.ambushes)
         for entry in self.script:
             nemesis.world.later(
-                entry.at_ns, lambda entry=entry: nemesis.inject(entry.fault, entry.step, entry.for_ns)  # type: ignore[misc]  # bound at once
-            )  # fmt: skip
+                entry.at_ns,
+                lambda entry=entry: nemesis.inject(entry.fault, entry.step, entry.for_ns),  # type: ignore[misc]  # bound at once
+            )
 
     def check(self, names: Collection[str]) -> None:
         """Checks that the script names only processes that are at risk.
@@ -153,9 +154,12 @@ def _parse_entry(entry: Mapping[str, Any], at: str) -> Scripted:
     name = str(entry.get("fault") or "")
     if not name:
         raise TracekitError(
-            "TK406", "an entry in the schedule does not name its fault", at=at,
-            found=f"keys {', '.join(sorted(entry)) or '(none)'}", want=f"fault = NAME, one of {', '.join(FAULTS)}",
-        )  # fmt: skip
+            "TK406",
+            "an entry in the schedule does not name its fault",
+            at=at,
+            found=f"keys {', '.join(sorted(entry)) or '(none)'}",
+            want=f"fault = NAME, one of {', '.join(FAULTS)}",
+        )
     if name not in FAULTS:
         raise _unknown(name, at)
     needs = FAULTS[name].needs

@@ -65,45 +65,111 @@ def snapshots() -> Iterator[Sample]:
     earlier = [{**row, "snapshot.messages": [27]} if row.get("snapshot.messages") == [7] else row for row in earlier]
     for anomaly, about, order, changed in (
         ("recorded-twice", "a records its state twice.", f"{begin} record-a {end}", {}),
-        ("marker-before-recording", "a sends its marker before it records its state.",
-         f"send-money-ba send-marker-ab record-a take-marker-ab record-b state-b send-marker-ba {end}", {}),
+        (
+            "marker-before-recording",
+            "a sends its marker before it records its state.",
+            f"send-money-ba send-marker-ab record-a take-marker-ab record-b state-b send-marker-ba {end}",
+            {},
+        ),
         ("two-markers", "a sends two markers.", f"{begin} send-again-ab take-again-ab {end}", {}),
-        ("marker-not-sent", "b records its state and sends no marker.",
-         "record-a send-marker-ab take-marker-ab record-b state-b", {}),
-        ("message-before-marker", "a records its state, sends money and only then its marker.",
-         f"record-a send-money-ab send-marker-ab take-money-ab take-marker-ab {answer}", {}),
-        ("inconsistent-cut", "b's recorded state includes money that a sent after recording its own.",
-         f"record-a send-marker-ab send-money-ab take-marker-ab take-money-ab {answer}", {}),
-        ("recorded-late", "b receives a marker and continues before it records its state.",
-         f"send-money-ab record-a send-marker-ab take-marker-ab take-money-ab {answer}", {}),
-        ("never-recorded", "b receives a marker and never records its state.",
-         "record-a send-marker-ab take-marker-ab", {}),
-        ("marker-lost", "a's marker never arrives, but money sent after it does.",
-         "record-a send-marker-ab send-money-ab take-money-ab", {}),
-        ("message-lost", "Money sent before the marker never arrives.",
-         f"send-other-ab take-other-ab send-money-ab record-a send-marker-ab take-marker-ab {answer} state-a",
-         {"record-a": {"snapshot.value": 30}, "state-a": {"snapshot.messages": [], "snapshot.value": 0}}),
-        ("marker-overtook-message", "A marker arrives before money that was sent earlier.",
-         f"send-money-ab record-a send-marker-ab take-marker-ab {answer} take-money-ab", {}),
-        ("message-overtook-marker", "Money arrives before a marker that was sent earlier.",
-         f"record-a send-marker-ab send-money-ab take-money-ab take-marker-ab {answer}", {}),
-        ("first-channel-not-empty", "b records a message on the channel that delivered its first marker.",
-         f"{begin} {end}", {"state-b": {"snapshot.messages": [9]}}),
-        ("channel-not-recorded", "a never records the state of its channel.",
-         f"{begin} take-money-ba take-marker-ba", {}),
+        (
+            "marker-not-sent",
+            "b records its state and sends no marker.",
+            "record-a send-marker-ab take-marker-ab record-b state-b",
+            {},
+        ),
+        (
+            "message-before-marker",
+            "a records its state, sends money and only then its marker.",
+            f"record-a send-money-ab send-marker-ab take-money-ab take-marker-ab {answer}",
+            {},
+        ),
+        (
+            "inconsistent-cut",
+            "b's recorded state includes money that a sent after recording its own.",
+            f"record-a send-marker-ab send-money-ab take-marker-ab take-money-ab {answer}",
+            {},
+        ),
+        (
+            "recorded-late",
+            "b receives a marker and continues before it records its state.",
+            f"send-money-ab record-a send-marker-ab take-marker-ab take-money-ab {answer}",
+            {},
+        ),
+        (
+            "never-recorded",
+            "b receives a marker and never records its state.",
+            "record-a send-marker-ab take-marker-ab",
+            {},
+        ),
+        (
+            "marker-lost",
+            "a's marker never arrives, but money sent after it does.",
+            "record-a send-marker-ab send-money-ab take-money-ab",
+            {},
+        ),
+        (
+            "message-lost",
+            "Money sent before the marker never arrives.",
+            f"send-other-ab take-other-ab send-money-ab record-a send-marker-ab take-marker-ab {answer} state-a",
+            {"record-a": {"snapshot.value": 30}, "state-a": {"snapshot.messages": [], "snapshot.value": 0}},
+        ),
+        (
+            "marker-overtook-message",
+            "A marker arrives before money that was sent earlier.",
+            f"send-money-ab record-a send-marker-ab take-marker-ab {answer} take-money-ab",
+            {},
+        ),
+        (
+            "message-overtook-marker",
+            "Money arrives before a marker that was sent earlier.",
+            f"record-a send-marker-ab send-money-ab take-money-ab take-marker-ab {answer}",
+            {},
+        ),
+        (
+            "first-channel-not-empty",
+            "b records a message on the channel that delivered its first marker.",
+            f"{begin} {end}",
+            {"state-b": {"snapshot.messages": [9]}},
+        ),
+        (
+            "channel-not-recorded",
+            "a never records the state of its channel.",
+            f"{begin} take-money-ba take-marker-ba",
+            {},
+        ),
         ("channel-recorded-twice", "a records the state of its channel twice.", f"{begin} {end} state-a", {}),
-        ("channel-closed-early", "a records the state of its channel before the marker arrives.",
-         f"{begin} take-money-ba state-a take-marker-ba", {}),
-        ("message-missing-in-channel", "Money in flight is missing from the snapshot.", f"{begin} {end}",
-         {"state-a": {"snapshot.messages": []}}),
-        ("phantom-message-in-channel", "A channel's state has a message that nobody sent.", f"{begin} {end}",
-         {"state-a": {"snapshot.messages": [7, 8]}}),
-        ("channel-out-of-order", "A channel's messages are recorded in a different order than they arrived.",
-         f"send-money-ba send-more-ba {begin.removeprefix('send-money-ba ')} take-money-ba take-more-ba {more}",
-         {"state-a": {"snapshot.messages": [8, 7]}}),
-        ("total-not-conserved", "The recorded shares add up to 95 instead of 100.", f"{begin} {end}",
-         {"record-b": {"snapshot.value": 65}}),
-    ):  # fmt: skip
+        (
+            "channel-closed-early",
+            "a records the state of its channel before the marker arrives.",
+            f"{begin} take-money-ba state-a take-marker-ba",
+            {},
+        ),
+        (
+            "message-missing-in-channel",
+            "Money in flight is missing from the snapshot.",
+            f"{begin} {end}",
+            {"state-a": {"snapshot.messages": []}},
+        ),
+        (
+            "phantom-message-in-channel",
+            "A channel's state has a message that nobody sent.",
+            f"{begin} {end}",
+            {"state-a": {"snapshot.messages": [7, 8]}},
+        ),
+        (
+            "channel-out-of-order",
+            "A channel's messages are recorded in a different order than they arrived.",
+            f"send-money-ba send-more-ba {begin.removeprefix('send-money-ba ')} take-money-ba take-more-ba {more}",
+            {"state-a": {"snapshot.messages": [8, 7]}},
+        ),
+        (
+            "total-not-conserved",
+            "The recorded shares add up to 95 instead of 100.",
+            f"{begin} {end}",
+            {"record-b": {"snapshot.value": 65}},
+        ),
+    ):
         check = "snapshot.chandy-lamport"
         rows = [{**steps()[step], **changed.get(step, {})} for step in order.split()]
         if anomaly in ("marker-not-sent", "never-recorded", "marker-lost", "message-lost", "channel-not-recorded"):
@@ -149,8 +215,12 @@ def snapshot_results() -> Iterator[Sample]:
 
 HEALTHY_SNAPSHOTS = tuple(
     simulated(
-        name, f"Three bank processes take snapshots with the algorithm of {who}; everything holds.", "", "",
-        Simulation(nodes=3, seed=1, operations=12), name,
+        name,
+        f"Three bank processes take snapshots with the algorithm of {who}; everything holds.",
+        "",
+        "",
+        Simulation(nodes=3, seed=1, operations=12),
+        name,
     )
     for name, who in (("chandy-lamport", "Chandy and Lamport"), ("lai-yang", "Lai and Yang"))
-)  # fmt: skip
+)

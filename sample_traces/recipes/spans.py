@@ -30,11 +30,18 @@ def checkouts() -> Trace:
     for request, delay in enumerate((0, 220, 6), 1):
         for number, parent, service, kind, name, *ends in CHECKOUT:
             start, end = (1000 * (500 * request + ms + (delay if ms >= 62 else 0)) for ms in ends)
-            spans.append({
-                "traceId": f"{request:x}", "id": f"{number:x}", **({"parentId": f"{parent:x}"} if parent else {}),
-                "kind": kind, "name": name, "timestamp": start, "duration": end - start,
-                "localEndpoint": {"serviceName": service},
-            })  # fmt: skip
+            spans.append(
+                {
+                    "traceId": f"{request:x}",
+                    "id": f"{number:x}",
+                    **({"parentId": f"{parent:x}"} if parent else {}),
+                    "kind": kind,
+                    "name": name,
+                    "timestamp": start,
+                    "duration": end - start,
+                    "localEndpoint": {"serviceName": service},
+                }
+            )
     with TemporaryDirectory() as folder:
         path = Path(folder, "spans.json")
         path.write_text(json.dumps(spans, indent=1))

@@ -127,10 +127,12 @@ def test_what_would_do_is_measured() -> None:
 
 
 def test_clocks_by_which_all_arrives_before_it_is_sent_tell_no_bound() -> None:
-    rows = with_seq([
-        {"process": "a", "kind": "send", "message": 1, "time_ns": 90},
-        {"process": "b", "kind": "receive", "message": 1, "time_ns": 20},
-    ])  # fmt: skip
+    rows = with_seq(
+        [
+            {"process": "a", "kind": "send", "message": 1, "time_ns": 90},
+            {"process": "b", "kind": "receive", "message": 1, "time_ns": 20},
+        ]
+    )
     assert "every message is stamped as received before it was sent" in run(rows).remark
 
 

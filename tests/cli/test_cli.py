@@ -190,9 +190,14 @@ class TestOutput:
         try:
             done = subprocess.run(
                 [sys.executable, "-c", "from tracekit.cli.main import main; main()", "analyze", "good.parquet"],
-                cwd=traces, env={**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])},
-                stdout=writer, stderr=subprocess.PIPE, text=True, timeout=120, check=False,
-            )  # fmt: skip
+                cwd=traces,
+                env={**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])},
+                stdout=writer,
+                stderr=subprocess.PIPE,
+                text=True,
+                timeout=120,
+                check=False,
+            )
         finally:
             os.close(writer)
         assert (done.returncode, done.stderr) == (141, "")

@@ -29,8 +29,9 @@ class TestJoining:
         done = tracekit("convert", "n1.jsonl", "n2.jsonl", "-o", "run.parquet")
         assert done.returncode == 0, done.stderr
         assert done.stdout.splitlines() == [
-            "run.parquet   12 events from 2 processes, 1 row skipped", "next: tracekit analyze run.parquet",
-        ]  # fmt: skip
+            "run.parquet   12 events from 2 processes, 1 row skipped",
+            "next: tracekit analyze run.parquet",
+        ]
         trace = read_trace(logs / "run.parquet")
         assert {trace.source(row) for row in range(12)} == {
             f"n{k}.jsonl:{line}" for k in (1, 2) for line in range(2, 8)

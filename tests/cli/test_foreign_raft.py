@@ -83,7 +83,7 @@ def test_a_run_that_keeps_the_rules_holds(tracekit: Run, tmp_path: Path) -> None
         ("commit-quorum", '"raft.message_index":2}\n{"process":"n1","kind":"internal","name":"raft.commit"', None),
         ("snapshot-safety", '"raft.snapshot_digest":"{x:1}"', '"raft.snapshot_digest":"{x:2}"'),
     ],
-)  # fmt: skip
+)
 def test_a_run_that_breaks_a_rule_is_violated(
     tracekit: Run, tmp_path: Path, rule: str, was: str, becomes: str | None
 ) -> None:

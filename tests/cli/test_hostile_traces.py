@@ -167,9 +167,12 @@ def test_nothing_examined_is_no_pass(columns: dict[str, Any], tracekit: Run, tmp
 def test_a_receive_that_was_set_aside_may_have_delivered_the_message(tracekit: Run, tmp_path: Path) -> None:
     run = {"channels": {"reliable": True}, "quiescent": True, "bounds": {"delay_ns": 5, "skew_ns": 0}}
     columns = {
-        "process": ["a", "b", "b"], "kind": ["send", "recieve", "internal"], "message": [1, 1, None],
-        "peer": ["b", "a", None], "time_ns": [0, 2, 99],
-    }  # fmt: skip
+        "process": ["a", "b", "b"],
+        "kind": ["send", "recieve", "internal"],
+        "message": [1, 1, None],
+        "peer": ["b", "a", None],
+        "time_ns": [0, 2, 99],
+    }
     metadata = {"tracekit.complete": "true", "tracekit.run": json.dumps(run)}
     pq.write_table(pa.table(columns).replace_schema_metadata(metadata), tmp_path / "t.parquet")
     found = analyze(tracekit, tmp_path / "t.parquet")
@@ -188,8 +191,10 @@ def test_clocks_by_name_that_are_no_numbers(values: pa.DataType, tracekit: Run, 
 
 @pytest.mark.slow
 def test_lines_of_json(tracekit: Run, tmp_path: Path) -> None:
-    good = [{"process": "a", "seq": 0, "kind": "send", "message": 1, "lamport": 1},
-            {"process": "b", "seq": 0, "kind": "receive", "message": "1", "lamport": 2}]  # fmt: skip
+    good = [
+        {"process": "a", "seq": 0, "kind": "send", "message": 1, "lamport": 1},
+        {"process": "b", "seq": 0, "kind": "receive", "message": "1", "lamport": 2},
+    ]
     wrong: list[Any] = [
         {"process": "a", "seq": 1, "kind": "internal", "lamport": -1},
         {"process": "b", "seq": 1, "kind": "bogus"},

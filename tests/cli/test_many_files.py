@@ -52,8 +52,12 @@ def analyze(folder: Path, workers: int, *options: str, setup: str = "") -> tuple
     program = PROGRAM.format(workers=workers, setup=setup)
     done = subprocess.run(
         [sys.executable, "-c", program, "analyze", "runs", "--format", "jsonl", *options],
-        cwd=folder, capture_output=True, text=True, check=False, start_new_session=True,
-    )  # fmt: skip
+        cwd=folder,
+        capture_output=True,
+        text=True,
+        check=False,
+        start_new_session=True,
+    )
     output = re.sub(r'"seconds": [\d.e-]+', '"seconds": 0', done.stdout)
     return done.returncode, output, done.stderr, len((folder / "forks").read_text())
 

@@ -47,8 +47,12 @@ def test_the_first_command_of_the_readme_prints_ten_lines(tracekit):
     lines = tracekit("analyze", "run.parquet").stdout.splitlines()
     assert len(lines) <= 10
     assert re.findall(r"^[A-Z]{4,}", "\n".join(lines), re.MULTILINE) == [
-        "HOLDS", "NOTABLE", "UNDECIDED", "READ", "ASSUMES"
-    ]  # fmt: skip
+        "HOLDS",
+        "NOTABLE",
+        "UNDECIDED",
+        "READ",
+        "ASSUMES",
+    ]
     assert "messages overtaken" in tracekit("analyze", "run.parquet", "-v").stdout
 
 
@@ -82,9 +86,14 @@ def test_ctrl_c_ends_all_runs(tracekit, tmp_path):
         (tmp_path / f"{name}.parquet").write_bytes((tmp_path / "a.parquet").read_bytes())
     command = [sys.executable, "-c", WAITING, "analyze", ".", "--format", "json=result.json"]
     with subprocess.Popen(
-        command, cwd=tmp_path, env=ENVIRONMENT, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+        command,
+        cwd=tmp_path,
+        env=ENVIRONMENT,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
         preexec_fn=lambda: signal.signal(signal.SIGINT, signal.default_int_handler),
-    ) as process:  # fmt: skip
+    ) as process:
         assert process.stderr.readline() == "checking\n"
         process.send_signal(signal.SIGINT)
         out, err = process.communicate(timeout=60)

@@ -119,9 +119,11 @@ def test_shiviz_refuses_what_it_cannot_read(tmp_path: Path) -> None:
         write(trace_of([{"process": "n 1", "kind": "internal"}]), tmp_path / "t.log")
     assert error.value.code == "TK112"
     cycle = [
-        {"process": "a", "kind": "receive", "message": 1}, {"process": "a", "kind": "send", "message": 2},
-        {"process": "b", "kind": "receive", "message": 2}, {"process": "b", "kind": "send", "message": 1},
-    ]  # fmt: skip
+        {"process": "a", "kind": "receive", "message": 1},
+        {"process": "a", "kind": "send", "message": 2},
+        {"process": "b", "kind": "receive", "message": 2},
+        {"process": "b", "kind": "send", "message": 1},
+    ]
     with pytest.raises(TracekitError) as error:
         write(trace_of(cycle), tmp_path / "t.log")
     assert error.value.code == "TK113"

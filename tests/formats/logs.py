@@ -215,7 +215,7 @@ def zookeeper(node: int, role: str, term: int, ms: int, number: int) -> str:
         "leader": f"Have quorum of supporters, sids: [1, 2]; starting up and setting last processed "
         f"zxid: 0x{term:x}00000000",
         "follower": "FOLLOWING - LEADER ELECTION TOOK - 20 MS",
-    }[role]  # fmt: skip
+    }[role]
     return f"{clock(ms)[:-1]} [myid:{node}] - INFO  [QuorumPeer[myid={node}]:Leader@100] - {message}"
 
 
@@ -346,10 +346,12 @@ def lock_server(random: Random, bug: bool) -> list[Line]:
             f"2026-03-04 10:00:00.{number:06} [main] INFO  StructuredLogger - : MessageType={kind}, ClientID={k % 4}, "
             f"LockID=0, TransactionType={what}, TransactionID={2 * k + (what == 'RELEASE')}, "
             f"Result={'null' if kind == 'REQUEST' else 'SUCCESS'}, LockStatus=null, Message=null",
-            f"c{k % 4}", what, k in (early - 1, early),
+            f"c{k % 4}",
+            what,
+            k in (early - 1, early),
         )
         for number, (k, what, kind) in enumerate(steps)
-    ]  # fmt: skip
+    ]
 
 
 LOGS = {

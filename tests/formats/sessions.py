@@ -72,8 +72,12 @@ def cobra_log(session: Session, time: bytes = b"") -> bytes:
 
 
 FILES: dict[str, Callable[[list[Session]], bytes]] = {
-    "awdit": awdit, "plume": plume, "dbcop-text": dbcop_text, "dbcop-json": dbcop_json, "dbcop-bincode": dbcop_bincode
-}  # fmt: skip
+    "awdit": awdit,
+    "plume": plume,
+    "dbcop-text": dbcop_text,
+    "dbcop-json": dbcop_json,
+    "dbcop-bincode": dbcop_bincode,
+}
 
 
 def write(name: str, sessions: list[Session], path: Path) -> Path:

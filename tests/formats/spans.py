@@ -68,20 +68,25 @@ def zipkin_v2(spans: list[dict[str, Any]]) -> list[dict[str, Any]]:
     """A list of spans; links are unknown there."""
     return [
         {
-            "traceId": "1", "id": f"{s['id']:x}", "name": f"s{s['id']}",
+            "traceId": "1",
+            "id": f"{s['id']:x}",
+            "name": f"s{s['id']}",
             **({"kind": s["kind"].upper()} if s["kind"] != "internal" else {}),
             **({"parentId": f"{s['parent']:x}"} if s["parent"] else {}),
-            "timestamp": 10**15 + s["start"] * 1000, "duration": (s["end"] - s["start"]) * 1000,
+            "timestamp": 10**15 + s["start"] * 1000,
+            "duration": (s["end"] - s["start"]) * 1000,
             "localEndpoint": {"serviceName": s["service"]},
             "tags": {k: str(v) for k, v in _attributes(s).items()} | ({"error": "boom"} if s.get("failed") else {}),
         }
         for s in spans
-    ]  # fmt: skip
+    ]
 
 
 WRITERS = {
-    "otlp": (otlp, otlp_json.FORMAT), "jaeger": (jaeger, jaeger_json.FORMAT), "zipkin": (zipkin_v2, zipkin.FORMAT)
-}  # fmt: skip
+    "otlp": (otlp, otlp_json.FORMAT),
+    "jaeger": (jaeger, jaeger_json.FORMAT),
+    "zipkin": (zipkin_v2, zipkin.FORMAT),
+}
 
 
 def trace_of(folder: Path, spans: list[dict[str, Any]], writer: str = "otlp") -> Trace:

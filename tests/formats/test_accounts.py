@@ -145,11 +145,16 @@ def test_all_members_of_a_gzip_file_are_read(tmp_path: Path) -> None:
         assert counts(read_trace(tmp_path / "log.gz").accounts[0]) == (len(lines), len(lines), 0, 0)
 
 
-@pytest.mark.parametrize(("layout", "expected"), [
-    ("[{0}\n {1}]\n[{2}\n {3}]\n", (4, 4, 0, 0)), ("[{0} {1}] [{2} {3}]", (4, 4, 0, 0)),
-    ("; a test\n[\n{0}\n#_\n{1}\n{2}\n{3}\n]\n", (8, 3, 5, 0)), ("[{0} {1} {2}] #oops [{3}]", (5, 4, 0, 1)),
-    ("[INFO] ready\n{0}\n{1}\n", (3, 2, 0, 1)),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("layout", "expected"),
+    [
+        ("[{0}\n {1}]\n[{2}\n {3}]\n", (4, 4, 0, 0)),
+        ("[{0} {1}] [{2} {3}]", (4, 4, 0, 0)),
+        ("; a test\n[\n{0}\n#_\n{1}\n{2}\n{3}\n]\n", (8, 3, 5, 0)),
+        ("[{0} {1} {2}] #oops [{3}]", (5, 4, 0, 1)),
+        ("[INFO] ready\n{0}\n{1}\n", (3, 2, 0, 1)),
+    ],
+)
 def test_layouts_of_a_jepsen_history(layout: str, expected: tuple[int, ...], tmp_path: Path) -> None:
     maps = [line.text for line in LOGS["jepsen-edn"].write(Random(0), False)]
     (tmp_path / "h.edn").write_text(layout.format(*maps))

@@ -83,9 +83,15 @@ class Cluster:
     def copy(self, leader: int, node: int, previous: int) -> None:
         log = self.logs[leader]
         self.send(
-            leader, node, "append_entries", prev_idx=previous, prev_term=[0, *log][previous], idx=len(log),
-            term_of_idx=log[-1], leader_commit_idx=self.committed[leader],
-        )  # fmt: skip
+            leader,
+            node,
+            "append_entries",
+            prev_idx=previous,
+            prev_term=[0, *log][previous],
+            idx=len(log),
+            term_of_idx=log[-1],
+            leader_commit_idx=self.committed[leader],
+        )
         if self.logs[node] != log:
             del self.logs[node][previous:]
             self.append(node, log[previous:], "execute_append_entries_sync")

@@ -74,20 +74,46 @@ def test_nesting_is_bounded_and_linear() -> None:
 
 SPACE = st.sampled_from([" ", ", ", "\n", " ; note\n", "  "])
 ATOMS = st.one_of(
-    st.sampled_from(["nil", "true", "false", "nile", "truth", "+1", "-0", "1.5", "#{1}", "\\a", "{:a 1}", "#_1 2",
-                     "007", ":", "::a", ":a:b", "9" * 18, "9" * 19, "-" + "9" * 18, "sym", '"\\u0041"', '"a\\tb"']),
+    st.sampled_from(
+        [
+            "nil",
+            "true",
+            "false",
+            "nile",
+            "truth",
+            "+1",
+            "-0",
+            "1.5",
+            "#{1}",
+            "\\a",
+            "{:a 1}",
+            "#_1 2",
+            "007",
+            ":",
+            "::a",
+            ":a:b",
+            "9" * 18,
+            "9" * 19,
+            "-" + "9" * 18,
+            "sym",
+            '"\\u0041"',
+            '"a\\tb"',
+        ]
+    ),
     st.integers(-(2**70), 2**70).map(str),
-    st.text("abé\"\\ \t", max_size=4).map(json.dumps),
+    st.text('abé"\\ \t', max_size=4).map(json.dumps),
     st.sampled_from(["read", "k/v", "x-1"]).map(lambda name: ":" + name),
-)  # fmt: skip
+)
 FORMS = st.recursive(
     ATOMS,
     lambda inner: st.builds(
         lambda items, space, ends: ends[0] + space.join(items) + ends[1],
-        st.lists(inner, max_size=4), SPACE, st.sampled_from(["[]", "()"]),
+        st.lists(inner, max_size=4),
+        SPACE,
+        st.sampled_from(["[]", "()"]),
     ),
     max_leaves=8,
-)  # fmt: skip
+)
 
 
 @settings(max_examples=300, deadline=None)

@@ -146,8 +146,12 @@ INDEPENDENT = """{:process 0 :type :invoke :f :read :value [5 nil]}
 def test_tuples_of_jepsen_independent_become_keys(tmp_path: Path) -> None:
     trace = read(tmp_path, INDEPENDENT)
     assert [(f.get("key"), f.get("value")) for _, _, f in events(trace)] == [
-        (5, None), (6, "[1,2]"), (5, "3"), (6, "[1,2]"), (5, "7")
-    ]  # fmt: skip
+        (5, None),
+        (6, "[1,2]"),
+        (5, "3"),
+        (6, "[1,2]"),
+        (5, "7"),
+    ]
     assert trace.inferred[0].startswith("every value is a [key value] pair")
 
 
@@ -180,8 +184,12 @@ def test_transactions_are_taken_apart(tmp_path: Path) -> None:
     append = {"f": "append", "key": "x", "value": "1"}
     read_y = {"f": "r", "key": "y"}
     assert [f.get("txn") for _, _, f in events(trace)] == [
-        [append, read_y | {"value": None}], [append, read_y | {"value": "[1,2]"}], [], None, None
-    ]  # fmt: skip
+        [append, read_y | {"value": None}],
+        [append, read_y | {"value": "[1,2]"}],
+        [],
+        None,
+        None,
+    ]
     assert [f.get("value") for _, _, f in events(trace)] == [None, None, None, '"oops"', '[["r",1,null]]']
 
 

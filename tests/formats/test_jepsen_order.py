@@ -14,9 +14,10 @@ TOGETHER = [(0, "write", 1, 1, 2), (0, "write", 2, 4, 6), (1, "read", 1, 3, 7)]
 LATE = [(0, "write", 1, 1, 2), (1, "read", 1, 7, 8), (0, "write", 2, 4, 6)]
 """The lines hide a stale read."""
 TIMES: dict[str, Callable[[int], str]] = {
-    "ns": lambda t: f":time {t}", "seconds": lambda t: f":time {t}.5",
+    "ns": lambda t: f":time {t}",
+    "seconds": lambda t: f":time {t}.5",
     "dates": lambda t: f':time #inst "2026-01-01T10:00:0{t}Z"',
-}  # fmt: skip
+}
 
 
 def exit_code(calls: list[tuple[int | str, str, int, int, int]], time: Callable[[int], str], folder: Path) -> int:

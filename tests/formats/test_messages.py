@@ -52,10 +52,18 @@ def test_broken_json(text: bytes) -> None:
 @examples(50)
 @given(st.lists(st.tuples(TEXT, st.binary(max_size=200), NUMBER), max_size=4))
 def test_protobuf(drawn: list[tuple[str, bytes, int]]) -> None:
-    data = ScopeSpans(spans=[
-        {"name": name, "span_id": id, "flags": 2**31, "end_time_unix_nano": number % 2**64,
-         "attributes": [{"value": {"int_value": number}}]} for name, id, number in drawn
-    ]).SerializeToString()  # fmt: skip
+    data = ScopeSpans(
+        spans=[
+            {
+                "name": name,
+                "span_id": id,
+                "flags": 2**31,
+                "end_time_unix_nano": number % 2**64,
+                "attributes": [{"value": {"int_value": number}}],
+            }
+            for name, id, number in drawn
+        ]
+    ).SerializeToString()
     _, spans = ProtobufMessages(data, np.array([0]), np.array([len(data)])).children(Field("spans", 2))
     _, values = spans.children(otlp.ATTRIBUTES)[1].children(otlp.VALUE)
     columns = spans.texts(otlp.NAME), spans.ids(otlp.ID), spans.integers(otlp.END), values.integers(otlp.INTEGER)

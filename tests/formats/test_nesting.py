@@ -37,10 +37,14 @@ def test_in_the_header_of_json_lines(tmp_path: Path, entry: str, depth: int) -> 
     assert caught.value.code == "TK107"
 
 
-@pytest.mark.parametrize(("entry", "form"), [
-    ("run", '{"notes":%s}'),
-    ("processes", "%s"), ("set_aside", '{"counts":{"x":1},"first":[{"place":"","reason":%s}]}'),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("entry", "form"),
+    [
+        ("run", '{"notes":%s}'),
+        ("processes", "%s"),
+        ("set_aside", '{"counts":{"x":1},"first":[{"place":"","reason":%s}]}'),
+    ],
+)
 def test_in_the_metadata_of_parquet(tmp_path: Path, entry: str, form: str, depth: int) -> None:
     table = pa.table({"process": ["a"], "kind": ["internal"]})
     pq.write_table(table.replace_schema_metadata({f"tracekit.{entry}": form % nested(depth)}), tmp_path / "t.parquet")

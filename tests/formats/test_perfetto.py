@@ -72,10 +72,13 @@ def test_kernels_against_their_definitions(work: int, drawn: list[tuple[int, int
         assert close[i] == min((k for k in own if opens[i] and k > i and opens[i : k + 1].mean() == 0.5), default=-1)
 
 
-SAMPLE = {"traceEvents": [
-    event("M", 1, 0, name="thread_name", args={"name": "io"}), event("X", 1, 1, dur=4, bind_id=1, flow_out=True),
-    event("t", 2, 2, id2={"local": 1}),
-]}  # fmt: skip
+SAMPLE = {
+    "traceEvents": [
+        event("M", 1, 0, name="thread_name", args={"name": "io"}),
+        event("X", 1, 1, dur=4, bind_id=1, flow_out=True),
+        event("t", 2, 2, id2={"local": 1}),
+    ]
+}
 
 
 @examples(60, suppress_health_check=[HealthCheck.function_scoped_fixture])

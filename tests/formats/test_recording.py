@@ -182,8 +182,9 @@ class TestOneLogOfSeveral:
     def test_types_that_differ_between_logs(self, tmp_path: Path) -> None:
         rows = [
             {"message": 1, "x.n": 1, "x.l": [1], "txn": [{"f": "r", "key": 1}]},
-            {"message": "a", "x.n": 1.5, "x.l": ["a"], "txn": [{"f": "r", "key": "k", "value": 3}]}, {"x.l": 3},
-        ]  # fmt: skip
+            {"message": "a", "x.n": 1.5, "x.l": ["a"], "txn": [{"f": "r", "key": "k", "value": 3}]},
+            {"x.l": 3},
+        ]
         traces = [
             read(log(tmp_path / f"n{k}.jsonl", HEAD, event(0, process=f"n{k}", **row))) for k, row in enumerate(rows)
         ]
@@ -227,13 +228,13 @@ class TestCsv:
     def test_cells(self, tmp_path: Path) -> None:
         path = tmp_path / "t.csv"
         path.write_text(
-            'process,kind,message,name,x.flag,vclock,lamport\n'
+            "process,kind,message,name,x.flag,vclock,lamport\n"
             'n1,send,007,"two\nlines",true,"{""n1"":1}",1\n'
-            '\n'
+            "\n"
             'n2,receive,007,"",false,"{""n1"":1,""n2"":1}",x\n'
-            'n2,internal\n'
-            'n2,internal,,,,,3\n'
-        )  # fmt: skip
+            "n2,internal\n"
+            "n2,internal,,,,,3\n"
+        )
         assert recording_csv.can_read(path, path.read_bytes())
         trace = tracekit.read_trace(path)
         assert [trace.source(row) for row in range(3)] == ["t.csv:2", "t.csv:5", "t.csv:7"]

@@ -73,17 +73,26 @@ def test_stated_facts_are_found(entry: dict[str, Any]) -> None:
 def test_all_recorded_logs_are_read() -> None:
     traces = FORMAT.read(corpus("shiviz/multiple-comparison.log"))
     assert [(len(t), (t.path or "")[-2:], t.run.other["execution"]) for t in traces] == [
-        (8, "#1", "Base execution"), (8, "#2", "Same as base"), (8, "#3", "Different host from base"),
-        (8, "#4", "All events are different from base"), (8, "#5", "Some events are different from base"),
-    ]  # fmt: skip
+        (8, "#1", "Base execution"),
+        (8, "#2", "Same as base"),
+        (8, "#3", "Different host from base"),
+        (8, "#4", "All events are different from base"),
+        (8, "#5", "Some events are different from base"),
+    ]
     (trace,) = FORMAT.read(corpus("shiviz/reliable-broadcast.log"))
     assert len(trace) == 116 and trace.set_aside.counts == {"the expression finds no event here": 1}
     assert trace.set_aside.first[0].place == "reliable-broadcast.log:8"
 
 
-@pytest.mark.parametrize("header", [
-    "", "\n\n", "(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})\n\n", "(?P<event>.*)\\n(?P<host>\\w+) (?P<clock>.*)\n\n",
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "header",
+    [
+        "",
+        "\n\n",
+        "(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})\n\n",
+        "(?P<event>.*)\\n(?P<host>\\w+) (?P<clock>.*)\n\n",
+    ],
+)
 def test_the_header_may_be_absent_empty_or_given(tmp_path: Path, header: str) -> None:
     trace = read(tmp_path, header + LOG)
     assert events(trace) == WANT
@@ -114,8 +123,9 @@ def test_executions_are_told_apart_by_the_delimiter(tmp_path: Path) -> None:
     header = "(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})\n^-- run (?<trace>\\w+)$\n"
     traces = read_all(tmp_path, f"{header} \n-- run one\n{LOG}-- run two\n\n-- run three\n{LOG}")
     assert [(t.path, t.run.other) for t in traces] == [
-        (f"{tmp_path}/some.log#1", {"execution": "one"}), (f"{tmp_path}/some.log#2", {"execution": "three"}),
-    ]  # fmt: skip
+        (f"{tmp_path}/some.log#1", {"execution": "one"}),
+        (f"{tmp_path}/some.log#2", {"execution": "three"}),
+    ]
     assert [events(t) for t in traces] == [WANT, WANT]
 
 
@@ -129,8 +139,9 @@ def test_other_groups_are_kept(tmp_path: Path) -> None:
     header = "(?<level>\\w+) (?<line>\\d+) (?<host>\\w+) (?<clock>{.*?})(?: (?<event>.+))?\n\n"
     trace = read(tmp_path, header + 'INFO 7 a {"a":1} x\nWARN 8 a {"a":2}\n')
     assert [[trace.fields(row).get(name) for name in ("level", "shiviz.line", "name")] for row in (0, 1)] == [
-        ["INFO", "7", "x"], ["WARN", "8", None]
-    ]  # fmt: skip
+        ["INFO", "7", "x"],
+        ["WARN", "8", None],
+    ]
     assert trace.fields(1)["line"] == 4
 
 
@@ -164,8 +175,9 @@ def test_bad_clocks_are_set_aside_with_their_line(tmp_path: Path) -> None:
     trace = read(tmp_path, header + 'good\na {"a":1}\n' + "".join(f"e\na {clock}\n" for clock in bad))
     assert len(trace) == 1
     assert trace.set_aside.counts == {
-        "the clock is not a JSON object of integers": 6, "the clock does not name its own host": 1
-    }  # fmt: skip
+        "the clock is not a JSON object of integers": 6,
+        "the clock does not name its own host": 1,
+    }
     assert [a.text for a in trace.set_aside.first] == [*bad[1:], bad[0]]
     assert trace.set_aside.first[-1].place == "some.log:5"
 

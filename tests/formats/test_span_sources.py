@@ -129,10 +129,16 @@ MAPPING = str(Path(__file__).parents[2] / "docs/examples/shop.toml")
 
 @pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("writer", WRITERS)
-@pytest.mark.parametrize(("failed", "start", "read", "verdict"), [
-    (False, 7, 2, Verdict.HOLDS), (False, 7, 1, Verdict.VIOLATED), (False, 5, 1, Verdict.HOLDS),
-    (True, 7, 1, Verdict.HOLDS), (True, 7, 2, Verdict.HOLDS),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("failed", "start", "read", "verdict"),
+    [
+        (False, 7, 2, Verdict.HOLDS),
+        (False, 7, 1, Verdict.VIOLATED),
+        (False, 5, 1, Verdict.HOLDS),
+        (True, 7, 1, Verdict.HOLDS),
+        (True, 7, 2, Verdict.HOLDS),
+    ],
+)
 def test_spans_as_a_history(tmp_path: Path, writer: str, failed: bool, start: int, read: int, verdict: Verdict) -> None:
     spans = [
         span(1, "server", 1, 10),

@@ -24,9 +24,11 @@ from tracekit.order.spans import roots
 from tracekit.results import Verdict
 
 CALL = [
-    span(1, "server", 0, 100, service="shop"), span(2, "client", 10, 90, 1, "shop"),
-    span(3, "server", 20, 80, 2, "bank"), span(4, "internal", 30, 70, 3, "bank"),
-]  # fmt: skip
+    span(1, "server", 0, 100, service="shop"),
+    span(2, "client", 10, 90, 1, "shop"),
+    span(3, "server", 20, 80, 2, "bank"),
+    span(4, "internal", 30, 70, 3, "bank"),
+]
 
 
 @pytest.mark.parametrize("writer", WRITERS)
@@ -51,10 +53,16 @@ def test_a_caller_that_gave_up_got_no_answer(tmp_path: Path) -> None:
 
 
 def test_requests_that_overlap_have_a_lane_each_and_parts_of_one_request_share_it(tmp_path: Path) -> None:
-    trace = trace_of(tmp_path, [
-        span(1, "server", 0, 50), span(2, "internal", 10, 40, 1), span(3, "internal", 20, 45, 1),
-        span(4, "server", 30, 60), span(5, "server", 50, 70),
-    ])  # fmt: skip
+    trace = trace_of(
+        tmp_path,
+        [
+            span(1, "server", 0, 50),
+            span(2, "internal", 10, 40, 1),
+            span(3, "internal", 20, 45, 1),
+            span(4, "server", 30, 60),
+            span(5, "server", 50, 70),
+        ],
+    )
     assert events(trace) == [
         "a/1 (s1", "a/1 (s2", "a/1 (s3", "a/2 (s4", "a/1 )s2", "a/1 )s3", "a/1 )s1", "a/1 (s5", "a/2 )s4", "a/1 )s5",
     ]  # fmt: skip
@@ -98,9 +106,11 @@ def test_clocks_that_differ_are_no_wrong_messages(tmp_path: Path) -> None:
 def test_clocks_that_contradict_each_other_order_nothing(tmp_path: Path) -> None:
     """b's two instances have one name and different clocks: in b's order the second call came first."""
     calls = [
-        span(1, "client", 10, 20, service="a"), span(2, "server", 15, 16, 1, "b"),
-        span(3, "client", 30, 40, service="a"), span(4, "server", 5, 6, 3, "b"),
-    ]  # fmt: skip
+        span(1, "client", 10, 20, service="a"),
+        span(2, "server", 15, 16, 1, "b"),
+        span(3, "client", 30, 40, service="a"),
+        span(4, "server", 5, 6, 3, "b"),
+    ]
     trace = trace_of(tmp_path, calls)
     assert analyze(trace, check="channel.delivery").verdict is Verdict.HOLDS
     assert "1 call with contradictory timestamps, not used to order events" in trace.inferred

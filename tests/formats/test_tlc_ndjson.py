@@ -61,11 +61,12 @@ def test_bad_lines_are_set_aside(tmp_path: Path) -> None:
     )
     trace = read(tmp_path, SAMPLE + bad)
     assert [(aside.place, aside.reason) for aside in trace.set_aside.first] == [
-        ("trace.ndjson:5", "not JSON"), ("trace.ndjson:6", "not an object"),
+        ("trace.ndjson:5", "not JSON"),
+        ("trace.ndjson:6", "not an object"),
         ("trace.ndjson:7", "an event, a node or a packet is missing"),
         ("trace.ndjson:8", "the vector clock is not an object of integers"),
         ("trace.ndjson:9", "the clock does not name its own node"),
-    ]  # fmt: skip
+    ]
 
 
 def test_another_file_is_refused(tmp_path: Path) -> None:

@@ -59,8 +59,11 @@ def outcome(folder: Path) -> tuple[int, set[str]]:
 def test_the_ensemble_holds_despite_an_abandoned_proposal() -> None:
     result = analyze(join([read_trace(path) for path in sorted(ENSEMBLE.iterdir())]))
     assert {c.check: sum(c.examined.values()) for c in result.required if c} == {
-        "zab.one-leader": 3, "zab.same-transaction": 39, "zab.log-order": 110, "zab.same-history": 38,
-    }  # fmt: skip
+        "zab.one-leader": 3,
+        "zab.same-transaction": 39,
+        "zab.log-order": 110,
+        "zab.same-history": 38,
+    }
 
 
 def test_transactions_are_what_the_client_did() -> None:
@@ -69,8 +72,12 @@ def test_transactions_are_what_the_client_did() -> None:
     assert trace.processes == ("zk1-data",)
     assert [row["zab.zxid"] for row in rows] == list(range(0x100000001, 0x100000008))
     assert [(row["zab.operation"], row.get("zab.path")) for row in rows] == [
-        ("createSession", None), ("create", "/a"), *[("setData", "/a")] * 3, ("multi", None), ("error", None),
-    ]  # fmt: skip
+        ("createSession", None),
+        ("create", "/a"),
+        *[("setData", "/a")] * 3,
+        ("multi", None),
+        ("error", None),
+    ]
 
 
 @pytest.mark.sweep(quick=3)
@@ -98,9 +105,10 @@ def test_a_second_leader(copy: Path) -> None:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
-    ("removed", "exit_code"), [("zk3/*/*.2*", 0), ("*/*/log.1*", 0), ("zk3/*/snapshot.*", 3), ("zk3/*/snapshot.2*", 1)],
+    ("removed", "exit_code"),
+    [("zk3/*/*.2*", 0), ("*/*/log.1*", 0), ("zk3/*/snapshot.*", 3), ("zk3/*/snapshot.2*", 1)],
     ids=["uncommitted tail", "purged logs", "snapshots elsewhere", "the leader's snapshot was never stored"],
-)  # fmt: skip
+)
 def test_files_removed(copy: Path, removed: str, exit_code: int) -> None:
     for path in list(copy.glob(removed)):
         path.unlink()

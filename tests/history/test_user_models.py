@@ -116,11 +116,13 @@ BY_VALUE = """ def __eq__(self, other): return self.value == other.value
 @pytest.mark.parametrize(
     ("text", "says"),
     [
-        (f"{BOX}{BY_VALUE}class M:\n init = Box()\n def step(self, state, *a): state.value += 1; return state",
-         "step modified the state that it was given"),
+        (
+            f"{BOX}{BY_VALUE}class M:\n init = Box()\n def step(self, state, *a): state.value += 1; return state",
+            "step modified the state that it was given",
+        ),
         (f"{BOX}class M:\n init = None\n def step(self, state, *a): return Box(1)", "is compared by identity"),
     ],
-)  # fmt: skip
+)
 def test_states_that_may_change_are_refused(tmp_path: Path, text: str, says: str) -> None:
     with pytest.raises(TracekitError, match=says):
         judge(calls(("a", "go", 3, 4)), written(tmp_path, text))

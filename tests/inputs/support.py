@@ -51,8 +51,14 @@ def events(*, stale: bool) -> list[dict[str, object]]:
     """a writes 1 and 2, and then b reads."""
     calls = (("a", "write", 1), ("a", "write", 2), ("b", "read", 1 if stale else 2))
     return [
-        {"process": client, "kind": kind, "f": f, "key": "x", "time_ns": 1000 * k + 500 * (kind == "ok"),
-         "value": None if (kind, f) == ("invoke", "read") else value}
+        {
+            "process": client,
+            "kind": kind,
+            "f": f,
+            "key": "x",
+            "time_ns": 1000 * k + 500 * (kind == "ok"),
+            "value": None if (kind, f) == ("invoke", "read") else value,
+        }
         for k, (client, f, value) in enumerate(calls)
         for kind in ("invoke", "ok")
-    ]  # fmt: skip
+    ]

@@ -22,9 +22,12 @@ pytestmark = pytest.mark.usefixtures("in_own_folder")
 
 STALE, FRESH = ("".join(f"{json.dumps(row)}\n" for row in events(stale=stale)).encode() for stale in (True, False))
 PACKERS = {
-    "gzip": gzip.compress, "zstd": zstd, "xz": lzma.compress, "bzip2": bz2.compress,
+    "gzip": gzip.compress,
+    "zstd": zstd,
+    "xz": lzma.compress,
+    "bzip2": bz2.compress,
     "lz4": lambda data: pa.compress(data, "lz4", asbytes=True),
-}  # fmt: skip
+}
 
 
 @pytest.mark.sweep(quick=1)
@@ -87,9 +90,12 @@ def test_a_damaged_archive_is_an_error() -> None:
     whole = tar({"a/h.jsonl": FRESH, "b/h.jsonl": STALE})
     second = whole.index(b"b/h.jsonl")
     damaged = {
-        "cut-between": whole[:second], "cut-inside": whole[: second + 600], "two-in-one": tar({"a": FRESH}) + whole,
-        "bad-header": whole[:second] + b"c" + whole[second + 1 :], "zip": zipped({"h.jsonl": STALE})[:-30],
-    }  # fmt: skip
+        "cut-between": whole[:second],
+        "cut-inside": whole[: second + 600],
+        "two-in-one": tar({"a": FRESH}) + whole,
+        "bad-header": whole[:second] + b"c" + whole[second + 1 :],
+        "zip": zipped({"h.jsonl": STALE})[:-30],
+    }
     save(damaged)
     for name in damaged:
         code, output = run(f"analyze {name}")

@@ -244,8 +244,11 @@ def test_times_roll_over_and_names_of_operations_keep_their_numbers() -> None:
 
 
 def test_a_line_is_judged_again_once_events_look_like_it() -> None:
-    toml = save("app.toml", "[text]\npattern = '^(?<node>n\\d) (?<what>[a-z ]+) (?<n>\\d+)$'\n[event]\n"
-                'process = "node"\nkind = { constant = "internal" }\nname = "what"\nlamport = "n"')  # fmt: skip
+    toml = save(
+        "app.toml",
+        "[text]\npattern = '^(?<node>n\\d) (?<what>[a-z ]+) (?<n>\\d+)$'\n[event]\n"
+        'process = "node"\nkind = { constant = "internal" }\nname = "what"\nlamport = "n"',
+    )
     lines = ["n1 boots 1", "n1 copies the big blue folder ?", "n1 boots 2", "n1 copies the big blue folder 3"]
     pieces = feed(save("app.log", lines), [str(toml)], every_line(Path("app.log")), resume=True)
     assert [shape.fields for piece in (pieces[1], pieces[-1]) for shape in piece.accounts[0].shapes] == [(), ("*",)]

@@ -286,10 +286,14 @@ def save_table(names: str, calls: str) -> None:
         pq.write_table(pa.Table.from_pylist(history(calls)[6 * half : 6 * half + 6]), f"table/{name}")
 
 
-@pytest.mark.parametrize("names", [
-    "000000_0 000000_0_copy_1", "7_000000_000000.parquet 7_000001_000000.parquet",
-    f"2_{'a' * 32}_000000_000000-0.parquet 2_{'a' * 32}_000001_000000-0.parquet",
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "names",
+    [
+        "000000_0 000000_0_copy_1",
+        "7_000000_000000.parquet 7_000001_000000.parquet",
+        f"2_{'a' * 32}_000000_000000-0.parquet 2_{'a' * 32}_000001_000000-0.parquet",
+    ],
+)
 def test_the_parts_of_hive_and_ray_are_one_table(names: str) -> None:
     save_table(names, STALE)
     assert run("analyze table")[0] == 1

@@ -96,13 +96,18 @@ def test_a_stack_trace_belongs_to_the_line_above() -> None:
     result = tracekit.analyze("run.log")
     assert result.exit_code == 0
     assert [(account.source, account.total) for account in result.execution.trace.accounts] == [
-        ("db-1 in run.log", 4), ("db-2 in run.log", 2),
-    ]  # fmt: skip
+        ("db-1 in run.log", 4),
+        ("db-2 in run.log", 2),
+    ]
 
 
-@pytest.mark.parametrize(("pids", "processes"), [
-    ((11, 12, 11, 12), ("box-11", "box-12")), ((11, 11, 12, 12), ("syslog",)),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("pids", "processes"),
+    [
+        ((11, 12, 11, 12), ("box-11", "box-12")),
+        ((11, 11, 12, 12), ("syslog",)),
+    ],
+)
 def test_pids_that_alternate_are_processes(pids: tuple[int, ...], processes: tuple[str, ...]) -> None:
     lines = (f"Mar  4 11:00:0{k} box store[{pid}]: became follower in term {k}\n" for k, pid in enumerate(pids))
     save({"m.toml": ROLES, "syslog": "".join(lines)})
@@ -156,11 +161,15 @@ def test_containers_of_several_hosts_may_share_a_name() -> None:
 
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("option", ["", "--from m.toml"])
-@pytest.mark.parametrize("prefixes", [
-    ("alpha  | ", "bravo  | "), ("#5 building\n" * 9 + "db-1  | ", "db-2  | "),
-    ("Mar  4 10:00:01 h1 raftd: ", "Mar  4 10:00:02 h2 raftd: "),
-    ("Mar  4 10:00:01 h1 raftd[1]: ", "Mar  4 10:00:02 h2 raftd[1]: "),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "prefixes",
+    [
+        ("alpha  | ", "bravo  | "),
+        ("#5 building\n" * 9 + "db-1  | ", "db-2  | "),
+        ("Mar  4 10:00:01 h1 raftd: ", "Mar  4 10:00:02 h2 raftd: "),
+        ("Mar  4 10:00:01 h1 raftd[1]: ", "Mar  4 10:00:02 h2 raftd[1]: "),
+    ],
+)
 def test_two_sources_are_not_taken_for_one(prefixes: tuple[str, str], option: str) -> None:
     save({"m.toml": ROLES, "run.log": "".join(f"{prefix}became leader in term 1\n" for prefix in prefixes)})
     assert run(f"analyze run.log {option}")[0] == 1

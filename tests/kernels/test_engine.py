@@ -293,9 +293,17 @@ def test_a_file_that_others_can_write_to_is_replaced(tmp_path: Path, caplog: pyt
     assert caplog.text.count("other users can write") == 1
 
 
-@pytest.mark.parametrize("values", [
-    VALUES[::-2], np.int32([3, -4]), b"\xff\x02", np.broadcast_to(7, 3), np.frombuffer(b"abcdefgh" * 9, "i8", 8, 1),
-], ids=["strided", "narrow", "bytes", "broadcast", "unaligned"])  # fmt: skip
+@pytest.mark.parametrize(
+    "values",
+    [
+        VALUES[::-2],
+        np.int32([3, -4]),
+        b"\xff\x02",
+        np.broadcast_to(7, 3),
+        np.frombuffer(b"abcdefgh" * 9, "i8", 8, 1),
+    ],
+    ids=["strided", "narrow", "bytes", "broadcast", "unaligned"],
+)
 def test_every_layout_is_read_rightly(values: Any) -> None:
     assert engine.kernels("order", MUCH).extent(values, ALL) == (min(values), max(values))
 

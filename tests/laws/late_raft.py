@@ -22,9 +22,12 @@ class LongRun(Events):
         super().__init__(*SERVERS, run=Run(undecidable=undecidable))
         self.draw = draw = Random(seed)
         self.style = {
-            "messages": draw.random() < 0.6, "applies": draw.random() < 0.4, "snapshots": draw.random() < 0.4,
-            "n3_stops": draw.random() < 0.5, "configurations": draw.random() < 0.2,
-        } | fixed  # fmt: skip
+            "messages": draw.random() < 0.6,
+            "applies": draw.random() < 0.4,
+            "snapshots": draw.random() < 0.4,
+            "n3_stops": draw.random() < 0.5,
+            "configurations": draw.random() < 0.2,
+        } | fixed
         self.term = 0
         self.log = []
         self.stored = dict.fromkeys(SERVERS, 0)

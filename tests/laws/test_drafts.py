@@ -39,8 +39,12 @@ def test_the_local_locks_of_servers_raise_no_alarm(tmp_path):
 
 
 def post(received_at):
-    steps = [("P1 sent", 1, "to P2", 5), ("P2 received", 1, "from P1", received_at),
-             ("P2 sent", 2, "to P1", 7), ("P1 received", 2, "from P2", 8)]  # fmt: skip
+    steps = [
+        ("P1 sent", 1, "to P2", 5),
+        ("P2 received", 1, "from P1", received_at),
+        ("P2 sent", 2, "to P1", 7),
+        ("P1 received", 2, "from P2", 8),
+    ]
     return [
         f"14:00:0{k} {who} message {message} {peer} at logical time {clock}, queue length 0"
         for k, (who, message, peer, clock) in enumerate(steps)

@@ -17,8 +17,10 @@ ALWAYS = {
     "vclock": "woke up with vc=[0, 0, 0]",
 }
 NAMING = {
-    "stale_read": "peeked at x", "split_decision": "trouble with tx-3", "other_command": "rewrote index 3",
-}  # fmt: skip
+    "stale_read": "peeked at x",
+    "split_decision": "trouble with tx-3",
+    "other_command": "rewrote index 3",
+}
 
 
 @pytest.mark.sweep(quick=3)

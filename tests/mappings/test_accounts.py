@@ -23,7 +23,8 @@ VERBS = ("acquired", "released")
 LOCKS = Log(
     "",
     lambda random, bug: [Line(f"{clock(k)} INFO [w{k // 2}] {VERBS[k % 2]} lock db") for k in range(8)],
-    RAFT.mapping.partition("[templates")[0] + """[templates.text]
+    RAFT.mapping.partition("[templates")[0]
+    + """[templates.text]
 "acquired lock {lock}" = "lock.grant"
 "released lock {lock}" = "lock.release"
 [event]
@@ -33,22 +34,47 @@ time_ns = { column = "time", unit = "iso" }
 name = "meaning"
 "lock.name" = "lock"
 """,
-)  # fmt: skip
+)
 EVENTS = [
-    *((RAFT, text) for text in (
-        "LEAD S0 taking over in T2", "I am the leader now", "won the election with 2 votes", "promoted to primary",
-        "stepping down", "FOLLOWER -> LEADER (term 3)", "becameLeader term=3", "role=leader term=3",
-        "elected for term 3", "assuming leadership", "no longer the leader", "becme leader at term 3",
-        "n2 leads term 3", "LeaderElected(term=3)", "raft.become_leader term=3",
-        "self-appointed leader", "promoting myself",
-    )),
-    *((LOCKS, text) for text in (
-        "stole lock db from w1", "took over the lease", "lock db is now mine", "lease expired", "force-released db",
-        "entering critical section", "lock handed over to w3", "w2 owns db", "acquired after waiting 5ms",
-    )),
+    *(
+        (RAFT, text)
+        for text in (
+            "LEAD S0 taking over in T2",
+            "I am the leader now",
+            "won the election with 2 votes",
+            "promoted to primary",
+            "stepping down",
+            "FOLLOWER -> LEADER (term 3)",
+            "becameLeader term=3",
+            "role=leader term=3",
+            "elected for term 3",
+            "assuming leadership",
+            "no longer the leader",
+            "becme leader at term 3",
+            "n2 leads term 3",
+            "LeaderElected(term=3)",
+            "raft.become_leader term=3",
+            "self-appointed leader",
+            "promoting myself",
+        )
+    ),
+    *(
+        (LOCKS, text)
+        for text in (
+            "stole lock db from w1",
+            "took over the lease",
+            "lock db is now mine",
+            "lease expired",
+            "force-released db",
+            "entering critical section",
+            "lock handed over to w3",
+            "w2 owns db",
+            "acquired after waiting 5ms",
+        )
+    ),
     *((CALLS, text) for text in ("delete key=x", "read value=7 TIMEOUT", "FLUSHALL", "get x -> 5", "cas value=3")),
     *((CALLS, text) for text in ("PUT x 5", "DEL x", "write 9 timed out")),
-]  # fmt: skip
+]
 CHATTER = (
     "listening on 0.0.0.0:8080", "loaded config from /etc/leader/lock.yaml", "sending heartbeat to follower 2",
     "election timeout is 150ms", "waiting for lock db", "connected to primary at 10.0.0.1", "set log level to debug",
@@ -158,10 +184,14 @@ def test_a_table_with_two_columns_of_one_name(tmp_path: Path) -> None:
         tracekit.analyze(path, format=format)
 
 
-@pytest.mark.parametrize(("wanted", "code", "noted"), [
-    (["write", "read", "scan"], 0, '"scan"'), (["write", "read", "Peek"], 3, '"Peek"'),
-    (["write", "read"], 0, None),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("wanted", "code", "noted"),
+    [
+        (["write", "read", "scan"], 0, '"scan"'),
+        (["write", "read", "Peek"], 3, '"Peek"'),
+        (["write", "read"], 0, None),
+    ],
+)
 def test_a_value_that_no_log_has(wanted: list[str], code: int, noted: str | None, tmp_path: Path) -> None:
     rows = [as_row(call, call.ms) | {"who": call.f} for call in calls(Random(0), False)]
     for name in ("write", "read"):

@@ -23,9 +23,13 @@ def cells(trace, name):
     return [trace.fields(row).get(name) for row in range(len(trace))]
 
 
-@pytest.mark.parametrize(("per", "ids"), [
-    ("channel", ["a>b:5", "a>b:5#2", "b>a:5", "a>b:5", "a>b:5#2"]), ("sender", ["a:5", "a:5#2", "b:5", "a:5", "a:5#2"]),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("per", "ids"),
+    [
+        ("channel", ["a>b:5", "a>b:5#2", "b>a:5", "a>b:5", "a>b:5#2"]),
+        ("sender", ["a:5", "a:5#2", "b:5", "a:5", "a:5#2"]),
+    ],
+)
 def test_values_that_name_a_message_only_on_its_channel(tmp_path, per, ids):
     ends = ["a send b", "a send b", "b send a", "b receive a", "b receive a"]
     rows = [dict(zip(("p", "k", "peer"), end.split(), strict=True), n=5) for end in ends]
@@ -68,12 +72,19 @@ def test_printed_channel_states(text, held):
     assert channel_contents(text) == held
 
 
-@pytest.mark.parametrize(("text", "clock"), [
-    *((text, [2, 0]) for text in ("[2, 0]", "(2,0)", "<2 0>", "2|0", "2;0", "Clock([2, 0])", [2, None], ["2", 0.0])),
-    *((text, {"a": 2, "b": 0}) for text in ("{a=2, b=0}", "map[a:2 b:0]", "a:2;b:0", "{'a': 2, 'b': 0}")),
-    ("Map(a -> 2)", {"a": 2}),
-    ('{"10.0.0.1:80": 2}', {"10.0.0.1:80": 2}), ("{}", {}),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("text", "clock"),
+    [
+        *(
+            (text, [2, 0])
+            for text in ("[2, 0]", "(2,0)", "<2 0>", "2|0", "2;0", "Clock([2, 0])", [2, None], ["2", 0.0])
+        ),
+        *((text, {"a": 2, "b": 0}) for text in ("{a=2, b=0}", "map[a:2 b:0]", "a:2;b:0", "{'a': 2, 'b': 0}")),
+        ("Map(a -> 2)", {"a": 2}),
+        ('{"10.0.0.1:80": 2}', {"10.0.0.1:80": 2}),
+        ("{}", {}),
+    ],
+)
 def test_printed_vector_clocks(text, clock):
     assert parse_clock(text) == clock
 

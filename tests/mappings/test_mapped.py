@@ -66,11 +66,18 @@ def test_the_raft_recording_says_what_the_checks_need() -> None:
     change = trace.find("etcd-raft-ok.jsonl.gz:6")
     assert change is not None
     assert {name: value for name, value in trace.fields(change).items() if name.startswith("raft.")} == {
-        "raft.term": 1, "raft.role": "follower", "raft.vote": "", "raft.commit": 5, "raft.last_index": 5,
-        "raft.log_from": 1, "raft.entry_terms": [1] * 5,
-        "raft.entry_digests": [f"bd08{c}0c35e6{d}" for c, d in zip(
-            ("8d", "8c", "8b", "8a", "89"), ("f18a", "efd7", "ee24", "ec71", "eabe"), strict=True)],
-    }  # fmt: skip
+        "raft.term": 1,
+        "raft.role": "follower",
+        "raft.vote": "",
+        "raft.commit": 5,
+        "raft.last_index": 5,
+        "raft.log_from": 1,
+        "raft.entry_terms": [1] * 5,
+        "raft.entry_digests": [
+            f"bd08{c}0c35e6{d}"
+            for c, d in zip(("8d", "8c", "8b", "8a", "89"), ("f18a", "efd7", "ee24", "ec71", "eabe"), strict=True)
+        ],
+    }
     vote = trace.find("etcd-raft-ok.jsonl.gz:31")
     assert vote is not None and trace.fields(vote)["peer"] == "5" and trace.fields(vote)["raft.message_index"] == 5
     assert "message" not in trace
@@ -133,8 +140,9 @@ def test_csv(tmp_path: Path) -> None:
     trace = read(tmp_path, log, mapping)
     assert fields(trace) == [
         {"kind": "invoke", "event": "a:0", "value": 3, "time_ns": 1_000_000_000},
-        {"kind": "ok", "event": "b:0", "time_ns": 2_500_000_000}, {"kind": "ok", "event": "a:1", "value": 4},
-    ]  # fmt: skip
+        {"kind": "ok", "event": "b:0", "time_ns": 2_500_000_000},
+        {"kind": "ok", "event": "a:1", "value": 4},
+    ]
     assert [(aside.place, aside.reason, aside.field) for aside in trace.set_aside.first] == [
         ("node.jsonl:5", "wrong number of columns", None),
         ("node.jsonl:6", "not a time", "time_ns"),
@@ -145,8 +153,9 @@ def test_text_lines(tmp_path: Path) -> None:
     mapping = "[text]\npattern = '^(?<node>\\w+) (?<what>\\w+)(?: to (?<to>\\w+))?$'\n" + BASE + 'peer = "to"\n'
     trace = read(tmp_path, "a send to b\nb receive\n--- noise ---\n\na ponders\n", mapping)
     assert fields(trace) == [
-        {"kind": "send", "event": "a:0", "peer": "b", "index": 0}, {"kind": "receive", "event": "b:0", "index": 1}
-    ]  # fmt: skip
+        {"kind": "send", "event": "a:0", "peer": "b", "index": 0},
+        {"kind": "receive", "event": "b:0", "index": 1},
+    ]
     assert trace.set_aside.counts == {"other output": 1, UNKNOWN_KIND: 1}
     assert trace.inferred == ("events are in the order of their lines",)
 
@@ -183,11 +192,12 @@ def test_run_facts_and_bad_rows(tmp_path: Path) -> None:
     trace = read(tmp_path, rows, BASE + 'lamport = "id"\n[run]\nmodel = "kv"\nn = 3\n')
     assert (trace.run.model, trace.run.n, len(trace)) == ("kv", 3, 2)
     assert sorted((aside.place, aside.reason, aside.text) for aside in trace.set_aside.first) == [
-        ("node.jsonl:2", "not JSON", '{"node":"a"'), ("node.jsonl:3", "not a JSON object", "[1]"),
+        ("node.jsonl:2", "not JSON", '{"node":"a"'),
+        ("node.jsonl:3", "not a JSON object", "[1]"),
         ("node.jsonl:4", "the row has no process", '{"what":"send"}'),
         ("node.jsonl:5", UNKNOWN_KIND, '{"node":"c","what":"sleeps"}'),
         ("node.jsonl:6", "not of type int64", "x"),
-    ]  # fmt: skip
+    ]
 
 
 def test_values_without_translation_are_set_aside(tmp_path: Path) -> None:
@@ -249,8 +259,11 @@ def test_a_number_beyond_64_bits_is_set_aside_with_its_line(tmp_path: Path, targ
 
 
 def test_a_date_beyond_64_bits_is_set_aside(tmp_path: Path) -> None:
-    trace = read(tmp_path, calls({"node": "a", "what": "send", "n": "9999-01-01T00:00:00"}),
-                 BASE + 'time_ns = { column = "n", unit = "iso" }\n')  # fmt: skip
+    trace = read(
+        tmp_path,
+        calls({"node": "a", "what": "send", "n": "9999-01-01T00:00:00"}),
+        BASE + 'time_ns = { column = "n", unit = "iso" }\n',
+    )
     assert trace.set_aside.counts == {"not a time": 1}
 
 
@@ -312,10 +325,12 @@ def calls(*rows: dict[str, Any]) -> str:
 
 def test_an_operation_becomes_a_call_and_an_answer_in_the_order_of_time(tmp_path: Path) -> None:
     log = calls(
-        {"who": "a", "call": "write", "v": 1, "s": 5, "e": 9}, {"who": "b", "call": "read", "v": 1, "s": 2, "e": 12},
-        {"who": "a", "call": "write", "v": 2, "s": 9, "e": 9}, {"who": "a", "call": "write", "v": 3, "s": 9},
+        {"who": "a", "call": "write", "v": 1, "s": 5, "e": 9},
+        {"who": "b", "call": "read", "v": 1, "s": 2, "e": 12},
+        {"who": "a", "call": "write", "v": 2, "s": 9, "e": 9},
+        {"who": "a", "call": "write", "v": 3, "s": 9},
         {"who": "a", "call": "write", "v": 4},
-    )  # fmt: skip
+    )
     trace = read(tmp_path, log, OPERATION + 'start = "s"\nend = "e"\n')
     told = [(e["event"], e["kind"], e.get("value"), e["time_ns"]) for e in fields(trace)]
     assert told == [
@@ -342,8 +357,14 @@ def test_a_time_from_a_duration_is_as_exact_as_both_are_written(tmp_path: Path, 
 
 
 def test_outcomes_and_answers_that_nobody_recorded(tmp_path: Path) -> None:
-    log = calls(*({"who": "a", "call": f, "s": k, "e": k, "how": how} for k, (f, how) in enumerate(
-        [("write", "success"), ("write", "fail"), ("write", "timeout"), ("read", "ok"), ("write", None)])))  # fmt: skip
+    log = calls(
+        *(
+            {"who": "a", "call": f, "s": k, "e": k, "how": how}
+            for k, (f, how) in enumerate(
+                [("write", "success"), ("write", "fail"), ("write", "timeout"), ("read", "ok"), ("write", None)]
+            )
+        )
+    )
     mapping = '[operation]\nprocess = "who"\nf = "call"\nstart = "s"\nend = "e"\noutcome = "how"\n'
     trace = read(tmp_path, log, mapping)
     assert [event["kind"] for event in fields(trace)[1::2]] == ["ok", "fail", "info", "info", "ok"]
@@ -384,9 +405,15 @@ def test_what_is_carried_from_an_earlier_line(tmp_path: Path) -> None:
     assert "raft.term is carried over from an earlier line in 2 rows" in trace.inferred
 
 
-@pytest.mark.parametrize("way", [
-    "ignore = 'noise'", "only = 'what'", 'ignore = { level = ["DEBUG"] }', 'only = { what = "*" }',
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "way",
+    [
+        "ignore = 'noise'",
+        "only = 'what'",
+        'ignore = { level = ["DEBUG"] }',
+        'only = { what = "*" }',
+    ],
+)
 def test_ignored_rows_are_counted_and_put_nothing_in_doubt(tmp_path: Path, way: str) -> None:
     trace = read(tmp_path, ROW + '{"level":"DEBUG","x":"noise"}\n', f"{way}\n{BASE}")
     assert trace.set_aside.counts == {"ignored, as the mapping says": 1} and len(trace) == 1
@@ -398,8 +425,10 @@ def test_numbers_stay_exact_and_ids_may_be_texts(tmp_path: Path) -> None:
     log = calls(*({"node": "a", "what": "ok", "id": name, "v": v} for name, v in (("r1", big), ("r2", 1.0), ("r1", 1))))
     events = fields(read(tmp_path, log, BASE + 'op = "id"\nvalue = "v"\n"commit.txn" = "id"\n'))
     assert [(event["op"], event["value"], event["commit.txn"]) for event in events] == [
-        (0, str(big), "r1"), (1, "1", "r2"), (0, "1", "r1")
-    ]  # fmt: skip
+        (0, str(big), "r1"),
+        (1, "1", "r2"),
+        (0, "1", "r1"),
+    ]
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-8-sig", "cp1252"])

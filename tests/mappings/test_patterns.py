@@ -86,10 +86,17 @@ def test_patterns_agree_with_python(flags: str, body: str, texts: list[str]) -> 
     assert groups == [match and (match.groups("") or (match[0],)) for match in matches]
 
 
-@pytest.mark.parametrize(("pattern", "words"), [
-    ("(?=a)(", "unterminated"), ("(?=a)(?:a{9999}){9999}", "smaller counts"), ("(?=a)" * 1000, "at most"),
-    (r"(?=a)\pL", "RE2 does not support"), ("(?=" * 900 + ")" * 900, "recursion"),
-], ids=lambda value: value[:30])  # fmt: skip
+@pytest.mark.parametrize(
+    ("pattern", "words"),
+    [
+        ("(?=a)(", "unterminated"),
+        ("(?=a)(?:a{9999}){9999}", "smaller counts"),
+        ("(?=a)" * 1000, "at most"),
+        (r"(?=a)\pL", "RE2 does not support"),
+        ("(?=" * 900 + ")" * 900, "recursion"),
+    ],
+    ids=lambda value: value[:30],
+)
 def test_an_unusable_pattern_is_explained(pattern: str, words: str) -> None:
     with pytest.raises(TracekitError, match=words) as caught:
         compile_pattern(pattern, "")

@@ -30,9 +30,14 @@ def violated(trace: Trace, family: str) -> dict[str, int]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "want"), [
-    ("ok", {}), ("fig8", {"raft.commit-current-term": 40}), ("losevote", {"raft.one-vote-per-term": 2}),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("name", "want"),
+    [
+        ("ok", {}),
+        ("fig8", {"raft.commit-current-term": 40}),
+        ("losevote", {"raft.one-vote-per-term": 2}),
+    ],
+)
 def test_recordings_of_the_etcd_raft_library(name: str, want: dict[str, int]) -> None:
     (trace,) = read_mapped(corpus(f"raft/etcd-raft-{name}.jsonl.gz"), MAPPINGS / "etcd-raft.toml")
     assert violated(trace, "raft") == want

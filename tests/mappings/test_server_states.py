@@ -89,27 +89,33 @@ PATRONI_LINES = {
     f"{OWNER}|{text}": f"a {event}"
     for event, texts in {
         "grant": (
-            "promoted self to leader by acquiring session lock", "acquired session lock as a leader",
+            "promoted self to leader by acquiring session lock",
+            "acquired session lock as a leader",
             "initialized a new cluster",
         ),
         "keep": (
-            "no action. I am (a), the leader with the lock", "no action.  i am the leader with the lock",
+            "no action. I am (a), the leader with the lock",
+            "no action.  i am the leader with the lock",
             "promoted self to leader because I had the session lock",
             "continue to run as a leader because failsafe mode is enabled and all members are accessible",
             "PAUSE: continue to run as primary without lock",
         ),
         "expire": (
-            "demoted self because failed to update leader lock in DCS", "Demoting self (immediate)",
-            "switchover: demoting myself", "lost leader lock during restart",
+            "demoted self because failed to update leader lock in DCS",
+            "Demoting self (immediate)",
+            "switchover: demoting myself",
+            "lost leader lock during restart",
         ),
         "lack follows=b": (
             "no action. I am (a), a secondary, and following a leader (b)",
-            "no action.  i am a secondary and i am following a leader", "starting as a secondary",
-            "following new leader after trying and failing to obtain lock", "Leader key released",
+            "no action.  i am a secondary and i am following a leader",
+            "starting as a secondary",
+            "following new leader after trying and failing to obtain lock",
+            "Leader key released",
         ),
     }.items()
     for text in texts
-}  # fmt: skip
+}
 TABLES = {"kafka-kraft": KRAFT, "sofa-jraft": JRAFT, "redis-sentinel": SENTINEL, "patroni": PATRONI_LINES}
 
 

@@ -44,9 +44,13 @@ def test_bounds_and_outcomes(statements: str, expected: str) -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("change", "end", "expected"),
-    [("n = 12", "COMMIT", "Lost update"), ("n = 12", "ROLLBACK", "exit 0"), ("n = n + 2", "COMMIT", "exit 3"),
-     ("other = 12", "COMMIT", "several fields of one row")],
-)  # fmt: skip
+    [
+        ("n = 12", "COMMIT", "Lost update"),
+        ("n = 12", "ROLLBACK", "exit 0"),
+        ("n = n + 2", "COMMIT", "exit 3"),
+        ("other = 12", "COMMIT", "several fields of one row"),
+    ],
+)
 def test_a_draft_of_sql(change: str, end: str, expected: str) -> None:
     read = "SELECT n FROM stock WHERE id = 1"
     statements = [

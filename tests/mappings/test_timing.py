@@ -71,11 +71,15 @@ def test_a_run_of_several_days() -> None:
 
 
 @pytest.mark.sweep(quick=2)
-@pytest.mark.parametrize(("unit", "times"), [
-    ("%H:%M:%S", ["10:00:00", "10:00:10", "10:00:05"]), ("s", [100, 110, 105]),
-    ("%H:%M:%S", ["02:59:40", "02:59:50", "02:00:05"]),
-    ("iso", ["2026-03-04T10:00:00Z", "2026-03-04T10:00:10Z", "2026-03-04T10:00:05Z"]),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("unit", "times"),
+    [
+        ("%H:%M:%S", ["10:00:00", "10:00:10", "10:00:05"]),
+        ("s", [100, 110, 105]),
+        ("%H:%M:%S", ["02:59:40", "02:59:50", "02:00:05"]),
+        ("iso", ["2026-03-04T10:00:00Z", "2026-03-04T10:00:10Z", "2026-03-04T10:00:05Z"]),
+    ],
+)
 def test_any_other_step_back_is_a_question(unit: str, times: list[object]) -> None:
     value = 1 if unit == "s" or "10:00" in str(times[0]) else ""
     lines = [f"ann,{call},{t},{t}" for call, t in zip(("put,x,1", "put,x,2", f"get,x,{value}"), times, strict=True)]
@@ -86,10 +90,15 @@ def test_any_other_step_back_is_a_question(unit: str, times: list[object]) -> No
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize(("unit", "times"), [
-    ("%d %H:%M:%S", ["31 23:59:50", "01 00:00:03"]), ("%H:%M", ["18:00", "09:00"]),
-    ("iso", ["2026-03-01 12:59:50", "2026-03-01 01:00:03"]), ("iso", ["2026-10-25 02:50:00", "2026-10-25 02:25:00"]),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("unit", "times"),
+    [
+        ("%d %H:%M:%S", ["31 23:59:50", "01 00:00:03"]),
+        ("%H:%M", ["18:00", "09:00"]),
+        ("iso", ["2026-03-01 12:59:50", "2026-03-01 01:00:03"]),
+        ("iso", ["2026-10-25 02:50:00", "2026-10-25 02:25:00"]),
+    ],
+)
 def test_a_long_step_back_before_a_new_client_is_a_question(unit: str, times: list[str]) -> None:
     lines = [f"{call},{t},{t}" for call, t in zip(("ann,put,x,1", "bob,get,x,"), times, strict=True)]
     assert check(mapping(unit), lines).exit_code == 3

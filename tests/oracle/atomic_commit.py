@@ -59,9 +59,12 @@ class Run:
 
 def agreement(run: Run) -> set[Any]:
     return {
-        t for t in run.txns for p in run.processes() for q in run.processes()
+        t
+        for t in run.txns
+        for p in run.processes()
+        for q in run.processes()
         if p != q and "commit" in run.values(t, p, "decision") and "abort" in run.values(t, q, "decision")
-    }  # fmt: skip
+    }
 
 
 def irrevocable(run: Run) -> set[Any]:
@@ -115,8 +118,9 @@ def commit_when_possible(run: Run) -> set[Any]:
             continue
         had = all(
             run.upto(votes[p][0], e) if run.rows[e]["process"] == p else run.received(e, peer=p, message_vote="yes")
-            for p in members for e in aborts
-        )  # fmt: skip
+            for p in members
+            for e in aborts
+        )
         came = {row["message"] for row in run.rows if row["kind"] == "receive"}
         lost = any(run.rows[i]["message"] not in came for i in run.where(txn=t, kind="send"))
 
@@ -132,9 +136,11 @@ def commit_when_possible(run: Run) -> set[Any]:
 def termination(run: Run) -> set[Any]:
     """Of a run that was left alone: somebody has voted yes and not decided."""
     return {
-        t for t in run.txns for p in run.processes()
+        t
+        for t in run.txns
+        for p in run.processes()
         if "yes" in run.values(t, p, "vote") and not run.values(t, p, "decision")
-    }  # fmt: skip
+    }
 
 
 def never_ended(run: Run) -> int:

@@ -40,8 +40,12 @@ def same_beginning(one: Sequence[Row], other: Sequence[Row]) -> dict[str, int]:
 def _without_cause(runs: Sequence[Mapping[str, Sequence[Row]]], counts: Mapping[str, int]) -> Iterator[tuple[str, int]]:
     """Receives among the first events of whose messages the sends are not; each by its process and place."""
     for run in runs:
-        sends = [(r["message"], place < counts[name]) for name, rows in run.items() for place, r in enumerate(rows)
-                 if r["kind"] == "send"]  # fmt: skip
+        sends = [
+            (r["message"], place < counts[name])
+            for name, rows in run.items()
+            for place, r in enumerate(rows)
+            if r["kind"] == "send"
+        ]
         outside = {message for message, inside in sends if not inside}
         for name, rows in run.items():
             for place, row in enumerate(rows[: counts[name]]):

@@ -17,9 +17,10 @@ def at_node(rows: Sequence[Row], node: int) -> list[int]:
     """Where a node says something of itself, or its process stops."""
     host = host_of(rows, node)
     return [
-        i for i, row in enumerate(rows)
+        i
+        for i, row in enumerate(rows)
         if (row["process"] == host and row["kind"] in STOPS) or row.get("dht.node") == node
-    ]  # fmt: skip
+    ]
 
 
 def host_of(rows: Sequence[Row], node: int) -> str:

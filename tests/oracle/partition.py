@@ -58,10 +58,11 @@ def lost(rows: Sequence[Row]) -> set[Place]:
         if row["name"] == "partition.append" and place(row) not in got
         if any(
             place(rows[first]) < place(row) < place(rows[second])
-            for its in held(rows).values() if rows[its[0]]["partition.name"] == row["partition.name"]
+            for its in held(rows).values()
+            if rows[its[0]]["partition.name"] == row["partition.name"]
             for first, second in combinations(its, 2)
         )
-    }  # fmt: skip
+    }
 
 
 def back(rows: Sequence[Row]) -> set[int]:
@@ -83,10 +84,12 @@ def late(rows: Sequence[Row]) -> set[int]:
 
     turns = [(turn(rows, at), at) for at in deliveries(rows)]
     return {
-        since for since, at in turns
-        if since is not None and rows[since]["name"] == "partition.revoke"
+        since
+        for since, at in turns
+        if since is not None
+        and rows[since]["name"] == "partition.revoke"
         and any(assigned(i, rows[since]) for i in range(since, at))
-    }  # fmt: skip
+    }
 
 
 def stored(rows: Sequence[Row]) -> list[Row]:

@@ -61,9 +61,10 @@ class Run:
 
     def _named(self, name: str, kinds: Sequence[str] = ()) -> list[tuple[Any, ...]]:
         places = [
-            i for i, row in enumerate(self.rows)
+            i
+            for i, row in enumerate(self.rows)
             if row.get("name") == f"paxos.{name}" and (not kinds or row["kind"] in kinds)
-        ]  # fmt: skip
+        ]
         return [self._step(i, "ballot", "value") for i in places]
 
     @property

@@ -69,11 +69,12 @@ def least_promise_monotonic(run: Run) -> set[Any]:
     """Without acceptances of which only a later state tells."""
     part = copy(run)
     part.acceptances = [
-        step for step in run.acceptances
+        step
+        for step in run.acceptances
         if run.rows[step[0]].get("name") in ("paxos.accept", "paxos.accepted")
         and (run.rows[step[0]]["name"], run.rows[step[0]]["kind"]) != ("paxos.accepted", "receive")
         and step[3] == run.rows[step[0]].get("paxos.ballot")
-    ]  # fmt: skip
+    ]
     return promise_monotonic(part)
 
 

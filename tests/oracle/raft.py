@@ -129,9 +129,11 @@ class Run:
     def still_leads(self, state: dict[str, Any]) -> bool:
         before = state["before"]
         return (
-            self.leads(state) and self.leads(before) and before["term"] == state["term"]
+            self.leads(state)
+            and self.leads(before)
+            and before["term"] == state["term"]
             and state["kind"] is not Kind.RESTART
-        )  # fmt: skip
+        )
 
     def first_leading(self) -> dict[tuple[int, int], dict[str, Any]]:
         found: dict[tuple[int, int], dict[str, Any]] = {}
@@ -177,9 +179,10 @@ def term_monotonic(run: Run) -> set[Hashable]:
 
 def commit_index_monotonic(run: Run) -> set[Hashable]:
     return {
-        r for r, s in run.states.items()
+        r
+        for r, s in run.states.items()
         if s["before"] and s["kind"] is not Kind.RESTART and s["commit"] < s["before"]["commit"]
-    }  # fmt: skip
+    }
 
 
 def _votes(run: Run) -> dict[tuple[int, int], dict[str, int]]:
@@ -226,10 +229,12 @@ def leader_quorum(run: Run) -> set[Hashable]:
         for row in seen:
             f = run.states[row]["fields"]
             if (
-                run.states[row]["process"] == p and run.states[row]["kind"] is Kind.RECEIVE
-                and f["name"] == "raft.request_vote_response" and f["raft.message_term"] == term
+                run.states[row]["process"] == p
+                and run.states[row]["kind"] is Kind.RECEIVE
+                and f["name"] == "raft.request_vote_response"
+                and f["raft.message_term"] == term
                 and not f["raft.message_reject"]
-            ):  # fmt: skip
+            ):
                 voters.add(run.trace.processes.index(f["peer"]))
         if not run.agree(state, voters):
             broken.add((p, term))
@@ -250,11 +255,14 @@ def truncate_on_conflict(run: Run) -> set[Hashable]:
     """Events at which the log of a process that does not lead becomes a prefix of what it was; not at snapshots and
     restarts."""
     return {
-        row for row, state in run.states.items()
-        if state["before"] and not run.still_leads(state) and state["kind"] is not Kind.RESTART
+        row
+        for row, state in run.states.items()
+        if state["before"]
+        and not run.still_leads(state)
+        and state["kind"] is not Kind.RESTART
         and "raft.snapshot_index" not in state["fields"]
         and state["log"] == state["before"]["log"][: len(state["log"])] != state["before"]["log"]
-    }  # fmt: skip
+    }
 
 
 def log_matching(run: Run) -> bool:
@@ -262,8 +270,9 @@ def log_matching(run: Run) -> bool:
     logs = [s["log"] for s in run.states.values()]
     return any(
         a[i][0] == b[i][0] and a[: i + 1] != b[: i + 1]
-        for a, b in product(logs, logs) for i in range(min(len(a), len(b)))
-    )  # fmt: skip
+        for a, b in product(logs, logs)
+        for i in range(min(len(a), len(b)))
+    )
 
 
 def commit_stability(run: Run) -> set[Hashable]:
@@ -311,9 +320,10 @@ def committed_differ(run: Run) -> set[Hashable]:
 
 def _commits(run: Run) -> list[dict[str, Any]]:
     rises = [
-        s for s in run.states.values()
+        s
+        for s in run.states.values()
         if run.leads(s) and s["before"] and s["before"]["commit"] is not None and s["commit"] > s["before"]["commit"]
-    ]  # fmt: skip
+    ]
     own = [s for s in rises if [term for term, *_ in s["log"][s["commit"] - 1 : s["commit"]]] == [s["term"]]]
     return [s for s in rises if run.still_leads(s) or s in own]
 

@@ -30,11 +30,12 @@ class World:
     def of(self, name: str, kind: str, process: str, peer: str | None = None) -> list[Row]:
         """Events of this snapshot at a process, about a channel's other end where one is given."""
         return [
-            r for r in self.rows
+            r
+            for r in self.rows
             if (r.get("name"), r["kind"], r["process"]) == (f"snapshot.{name}", kind, process)
             and r["snapshot.id"] == self.id
             and (peer is None or peer in (r.get("peer"), r.get("snapshot.channel_from")))
-        ]  # fmt: skip
+        ]
 
     def records(self, process: str, kind: str, name: str) -> bool:
         """Whether a process records such events at all, of whatever snapshot."""
@@ -60,9 +61,10 @@ class World:
 
     def sends(self, p: str, q: str) -> list[Row]:
         return [
-            r for r in self.rows
+            r
+            for r in self.rows
             if (r["process"], r.get("peer"), r["kind"]) == (p, q, "send") and not r["name"].startswith("snapshot.")
-        ]  # fmt: skip
+        ]
 
     def receipt(self, send: Row) -> Row | None:
         found = [r for r in self.rows if r["kind"] == "receive" and r["message"] == send["message"]]
@@ -78,9 +80,10 @@ class World:
 
     def traffic(self, process: str) -> list[Row]:
         return [
-            r for r in self.rows
+            r
+            for r in self.rows
             if r["process"] == process and r["kind"] != "internal" and not r["name"].startswith("snapshot.")
-        ]  # fmt: skip
+        ]
 
 
 def chandy_lamport(rows: list[Row], id: int, processes: tuple[str, ...], ended: bool) -> Broken:
@@ -98,8 +101,9 @@ def chandy_lamport(rows: list[Row], id: int, processes: tuple[str, ...], ended: 
 def _recorded_twice(world: World) -> Broken:
     return {
         ("recorded-twice", world.id, (p,), ""): True
-        for p in world.processes if len(world.of("record", "internal", p)) > 1
-    }  # fmt: skip
+        for p in world.processes
+        if len(world.of("record", "internal", p)) > 1
+    }
 
 
 def _first_marker(world: World, q: str) -> dict[str, bool]:

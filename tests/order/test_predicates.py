@@ -164,17 +164,22 @@ def test_two_leaders_at_once() -> None:
     )
     assert possibly(apart, TWO).answer is False
     maybe = leaders(
-        ("a", "internal", "leader", None), ("a", "internal", "follower", None),
-        ("b", "internal", "leader", None), ("b", "internal", "follower", None),
-    )  # fmt: skip
+        ("a", "internal", "leader", None),
+        ("a", "internal", "follower", None),
+        ("b", "internal", "leader", None),
+        ("b", "internal", "follower", None),
+    )
     found = possibly(maybe, TWO)
     assert found.answer and definitely(maybe, TWO).answer is False
     assert found.states()["b"] == {"event": "b:0", "up": True, "raft.role": "leader"}
     surely = leaders(
-        ("a", "send", "leader", 1), ("b", "send", "leader", 2),
-        ("a", "receive", "leader", 2), ("b", "receive", "leader", 1),
-        ("a", "internal", "follower", None), ("b", "internal", "follower", None),
-    )  # fmt: skip
+        ("a", "send", "leader", 1),
+        ("b", "send", "leader", 2),
+        ("a", "receive", "leader", 2),
+        ("b", "receive", "leader", 1),
+        ("a", "internal", "follower", None),
+        ("b", "internal", "follower", None),
+    )
     assert definitely(surely, TWO).answer and definitely(surely, 'count(raft.role == "leader") >= 2').answer
 
 

@@ -321,9 +321,10 @@ def test_messages_that_cannot_be_told_apart_are_no_answer() -> None:
 
 def test_messages_matched_by_their_places() -> None:
     rows = [
-        {"process": "a", "kind": "send", "peer": "b"}, {"process": "a", "kind": "send", "peer": "b"},
+        {"process": "a", "kind": "send", "peer": "b"},
+        {"process": "a", "kind": "send", "peer": "b"},
         {"process": "b", "kind": "receive", "peer": "a"},
-    ]  # fmt: skip
+    ]
     execution = Execution(trace_of(rows, run=Run(channels={"fifo": True, "reliable": True})))
     assert [end.value for end in extremes(execution, 'in_flight("a", "b")')] == [0, 2]
 
@@ -399,11 +400,12 @@ def test_the_time_is_asked_before_each_piece_of_a_minimum_cut(monkeypatch: pytes
 
 def test_the_time_is_asked_between_conjunctions() -> None:
     rows: list[Row] = [
-        {"process": "a", "kind": "internal", "x.n": 1}, {"process": "a", "kind": "send", "message": 1, "x.n": 2},
+        {"process": "a", "kind": "internal", "x.n": 1},
+        {"process": "a", "kind": "send", "message": 1, "x.n": 2},
         {"process": "b", "kind": "receive", "message": 1, "x.n": 1},
         {"process": "b", "kind": "send", "message": 2, "x.n": 2},
         {"process": "a", "kind": "receive", "message": 2, "x.n": 3},
-    ]  # fmt: skip
+    ]
     execution = Execution(trace_of(rows))
     neither = 'x.n["a"] == 1 and x.n["b"] == 1 or x.n["a"] == 3 and x.n["b"] == 1'
     for ask in (possibly, definitely):

@@ -93,8 +93,9 @@ def test_lieutenants_do_what_the_paper_says_of_what_they_heard() -> None:
 
     heard = {
         (row["process"], row["generals.battle"], tuple(row["generals.path"])): row["generals.order"]
-        for row in rows if row["kind"] == "receive"
-    }  # fmt: skip
+        for row in rows
+        if row["kind"] == "receive"
+    }
     acts = [row for row in rows if row.get("name") == "generals.obey"]
     assert len(acts) == 10
     for row in acts:

@@ -81,9 +81,11 @@ def ordered(node: PbftNode, sequence: int, request: Request | None = None, view:
     others = [name for name in MEMBERS if name != node.name]
     primary = MEMBERS[view % 4]
     return hear(
-        node, (primary, PrePrepare(said, request)), *((other, Prepare(said)) for other in others if other != primary),
+        node,
+        (primary, PrePrepare(said, request)),
+        *((other, Prepare(said)) for other in others if other != primary),
         *((other, Commit(said)) for other in others),
-    )  # fmt: skip
+    )
 
 
 def test_4_2_a_backup_prepares_what_the_primary_proposes_and_nothing_else() -> None:

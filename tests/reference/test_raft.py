@@ -68,11 +68,13 @@ ORACLE = {"consistency.linearizable": "stale-read"}
 @pytest.mark.parametrize(
     "settings",
     [
-        {"reads": "lease", "compaction": "10"}, {"reads": "log", "membership": "single"}, {"effective": "apply"},
+        {"reads": "lease", "compaction": "10"},
+        {"reads": "log", "membership": "single"},
+        {"effective": "apply"},
         {"membership": "single", "effective": "apply", "compaction": "10"},
         {"membership": "none", "compaction": "never"},
     ],
-)  # fmt: skip
+)
 def test_other_settings_break_no_rule_either(settings: dict[str, str]) -> None:
     names = set()
     for seed in range(3):
@@ -89,9 +91,12 @@ def test_what_the_extensions_are_about_happens_in_runs() -> None:
     rows = [row for seed in range(4) for row in rows_of(run(seed, NETWORKS[seed % 3]))]
     names = {row["name"] for row in rows if "name" in row}
     assert names >= {
-        "raft.take_snapshot", "raft.install_snapshot", "raft.change_configuration", "raft.timeout_now",
+        "raft.take_snapshot",
+        "raft.install_snapshot",
+        "raft.change_configuration",
+        "raft.timeout_now",
         "raft.become_pre_candidate",
-    }  # fmt: skip
+    }
     assert any(row.get("raft.voters_outgoing") for row in rows)
     assert any(row.get("raft.role") == "learner" for row in rows)
     assert any("raft.snapshot_index" in row for row in rows if row["kind"] == "receive")
@@ -105,9 +110,10 @@ def test_leases_rest_on_clocks() -> None:
         )
         assert simulate(replace(simulation, settings={})).run.broken_assumptions == ()
     kinds = {
-        fault for seed in range(30)
+        fault
+        for seed in range(30)
         for fault in plan_of(designs()["raft"], Simulation(3, seed, settings={"reads": "lease"})).schedule.kinds
-    }  # fmt: skip
+    }
     assert kinds == set(PROTOCOL.faults) - {"clock-drift", "clock-step"}
 
 

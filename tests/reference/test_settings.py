@@ -78,10 +78,13 @@ print(hashlib.sha256(repr((table.to_pydict(), table.schema.metadata)).encode()).
 def test_the_same_seed_makes_the_same_trace_whatever_the_hash_seed(mutant: str) -> None:
     digests = {
         subprocess.run(
-            [sys.executable, "-c", DIGEST, mutant], env={"PYTHONHASHSEED": seed}, capture_output=True, check=True,
+            [sys.executable, "-c", DIGEST, mutant],
+            env={"PYTHONHASHSEED": seed},
+            capture_output=True,
+            check=True,
         ).stdout
         for seed in ("1", "2")
-    }  # fmt: skip
+    }
     assert len(digests) == 1
 
 

@@ -309,9 +309,13 @@ def stale_read() -> tuple[Result, Execution]:
     witness = execution.witness([(1, "writes 1"), (3, "writes 2"), (6, "reads 1")])
     violation = Violation("stale-read", "c2 read 1 after 2 had replaced it.", witness, (execution.edge(1, 3),))
     check = CheckResult(
-        check="consistency.linearizable", required=True, examined={"operations": 4}, violations=(violation,),
-        violations_total=1, facts={"key": None},
-    )  # fmt: skip
+        check="consistency.linearizable",
+        required=True,
+        examined={"operations": 4},
+        violations=(violation,),
+        violations_total=1,
+        facts={"key": None},
+    )
     trace = summary(execution.trace, "stale.parquet", "3 clients")
     return Result(trace=trace, checks=(check,), rests_on=("model: register (declared)",)), execution
 

@@ -174,8 +174,10 @@ class TestRestart:
         with Recorder(path, "n1") as n1:
             n1.event("again")
         assert [(r["seq"], r["kind"], r["lamport"]) for r in rows(path)] == [
-            (0, "receive", 2), (1, "restart", 3), (2, "internal", 4),
-        ]  # fmt: skip
+            (0, "receive", 2),
+            (1, "restart", 3),
+            (2, "internal", 4),
+        ]
         assert rows(path)[-1]["vclock"] == {"n1": 3, "n2": 1}
         assert judged(joined(path, tmp_path / "n2.jsonl")).exit_code == 0
 
@@ -373,9 +375,11 @@ class TestContext:
             assert headers["Accept"] == "*/*"
             assert headers[HEADER].isascii() and headers[HEADER].isprintable()
             for form in (
-                headers, {k.upper(): v for k, v in headers.items()}, list(headers.items()),
+                headers,
+                {k.upper(): v for k, v in headers.items()},
+                list(headers.items()),
                 [(k.encode(), v.encode()) for k, v in headers.items()],
-            ):  # fmt: skip
+            ):
                 assert b.extract(form, "request") == "é 1"
         trace = joined(a.path, b.path)
         assert judged(trace).exit_code == 0
@@ -392,16 +396,24 @@ class TestContext:
             numbers = st.integers(-5, 2**70)
             names = st.sampled_from(["a", "b", "c", "", "nemesis", "x\ny"])
             parts = {
-                "process": names | numbers, "message": st.sampled_from(["a:0", 7]), "lamport": numbers | st.booleans(),
+                "process": names | numbers,
+                "message": st.sampled_from(["a:0", 7]),
+                "lamport": numbers | st.booleans(),
                 "vclock": st.dictionaries(names, numbers | st.floats() | st.none()),
-            }  # fmt: skip
+            }
             forged = st.fixed_dictionaries({}, optional=parts)
             text = good[HEADER]
             place = data.draw(st.integers(0, len(text)))
             hostile = (
-                st.text(max_size=30) | st.binary(max_size=30) | forged.map(json.dumps) | st.just("[" * 100_000)
-                | st.just(text[:place] + "9" + text[place:]) | st.just(text[:place]) | st.none() | st.integers()
-            )  # fmt: skip
+                st.text(max_size=30)
+                | st.binary(max_size=30)
+                | forged.map(json.dumps)
+                | st.just("[" * 100_000)
+                | st.just(text[:place] + "9" + text[place:])
+                | st.just(text[:place])
+                | st.none()
+                | st.integers()
+            )
             value = data.draw(hostile)
             headers: Any = data.draw(
                 st.sampled_from([{HEADER: value}, [(HEADER, value)], value, [value], {None: 1}, object()])

@@ -13,10 +13,17 @@ from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.run import Run
 
-LACK_OF_EVIDENCE = frozenset({
-    Why.FIELD_MISSING, Why.EVENTS_MISSING, Why.ORDER_UNKNOWN, Why.CLOCKS_DIFFER, Why.UNDECLARED, Why.NOT_SETTLED,
-    Why.NOTHING_EXAMINED,
-})  # fmt: skip
+LACK_OF_EVIDENCE = frozenset(
+    {
+        Why.FIELD_MISSING,
+        Why.EVENTS_MISSING,
+        Why.ORDER_UNKNOWN,
+        Why.CLOCKS_DIFFER,
+        Why.UNDECLARED,
+        Why.NOT_SETTLED,
+        Why.NOTHING_EXAMINED,
+    }
+)
 """The reasons which say that something was never recorded. No other reason is excused."""
 
 

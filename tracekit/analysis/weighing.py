@@ -243,8 +243,12 @@ def _withdraw(result: CheckResult, doubt: Doubt) -> CheckResult:
         reasons=tuple(dict.fromkeys([*result.reasons, doubt.reason, *suspects])),
         tried=tuple(dict.fromkeys([*result.tried, *doubt.steps])),
         suspected=result.violations or result.suspected,
-        violations=(), violations_total=0, certificate=None, implied_by=None, remark="",
-    )  # fmt: skip
+        violations=(),
+        violations_total=0,
+        certificate=None,
+        implied_by=None,
+        remark="",
+    )
 
 
 def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Doubt]:

@@ -116,8 +116,9 @@ def integrity(b: Broadcasts) -> Finding:
             "delivered-again",
             f"{b.name(second)} delivered {message} again, without a restart in between. Every message must be "
             "delivered at most once.",
-            [(at, b.text(at)) for at in (first, second)], facts={"process": b.name(second), "message": message},
-        )  # fmt: skip
+            [(at, b.text(at)) for at in (first, second)],
+            facts={"process": b.name(second), "message": message},
+        )
 
     def unsent(i: int) -> Violation:
         at = delivered.at[i]
@@ -128,20 +129,27 @@ def integrity(b: Broadcasts) -> Finding:
         return b.violation(
             "delivered-before-broadcast" if len(later) else "never-broadcast",
             f"{name} delivered {message}, {what}. Only messages that were broadcast may be delivered.",
-            [(position, b.text(position)) for position in (at, *later)], facts={"process": name, "message": message},
-        )  # fmt: skip
+            [(position, b.text(position)) for position in (at, *later)],
+            facts={"process": name, "message": message},
+        )
 
     why = b.unrecorded and b.unrecorded.reworded(f"no broadcast of its message is recorded, but {b.unrecorded}")
     return together(
-        b, "delivery", one("at", per=["incarnation", "message"], of=delivered, describe=again, examined=0),
+        b,
+        "delivery",
+        one("at", per=["incarnation", "message"], of=delivered, describe=again, examined=0),
         every(delivered, answers, unsent, why, certain=isin(np.arange(len(delivered)), case[early])),
-    )  # fmt: skip
+    )
 
 
 @rule(
-    Broadcasts, "broadcast.total-order", "process pair", "broadcast.message", measured=True,
+    Broadcasts,
+    "broadcast.total-order",
+    "process pair",
+    "broadcast.message",
+    measured=True,
     method="common messages of each pair of processes",
-)  # fmt: skip
+)
 def total_order(b: Broadcasts) -> Finding:
     """Two processes deliver the messages that both deliver in the same order."""
     events = b.delivered[b.delivered.message >= 0].first("incarnation", "message").by("at")

@@ -93,11 +93,14 @@ class CausalPast:
         facts = {"process": receiver, "messages": [message, awaited]}
         links = [(*pair, self._link(*pair)) for pair in pairwise(rows)]
         violation = witness.violation(
-            b.execution, "delivered-without-its-cause" if is_skipped else "delivered-before-its-cause",
+            b.execution,
+            "delivered-without-its-cause" if is_skipped else "delivered-before-its-cause",
             f"{receiver} delivered {message} {what}, but {why}. Messages must be delivered in causal order.",
-            [(row, b.execution.text(row)) for row in rows], facts=facts,
-            ties=links, moment=b.picture(self.positions[rows].tolist(), facts),
-        )  # fmt: skip
+            [(row, b.execution.text(row)) for row in rows],
+            facts=facts,
+            ties=links,
+            moment=b.picture(self.positions[rows].tolist(), facts),
+        )
         return replace(violation, rivals=() if is_skipped else (b.event(delivery),))
 
     def _link(self, first: int, second: int) -> Statement:
@@ -112,9 +115,14 @@ def _named(events: MessageEvents) -> MessageEvents:
 
 
 @rule(
-    Broadcasts, "broadcast.causal-order", "delivery", "broadcast.message", measured=True, on_request=True,
+    Broadcasts,
+    "broadcast.causal-order",
+    "delivery",
+    "broadcast.message",
+    measured=True,
+    on_request=True,
     method="deliveries against the causal past of their broadcasts",
-)  # fmt: skip
+)
 def causal_order(b: Broadcasts) -> Finding:
     """A process delivers a message only after it has delivered all that were broadcast causally before it."""
     past = CausalPast(b)

@@ -242,8 +242,16 @@ def _partitioned(execution: Execution) -> bool:
     return bool(trace.named(*PARTITIONS).any() and trace.is_kind(Kind.INVOKE, Kind.OK).any())
 
 
-@rule(Partitions, "theory.cap", "partition", applies=_partitioned, measured=True, allows_for_missing=True,
-      fields=("f", "value", "peer", "message"), method="requests and stale reads on each side")  # fmt: skip
+@rule(
+    Partitions,
+    "theory.cap",
+    "partition",
+    applies=_partitioned,
+    measured=True,
+    allows_for_missing=True,
+    fields=("f", "value", "peer", "message"),
+    method="requests and stale reads on each side",
+)
 def cap(p: Partitions) -> Finding:
     """What a partition cost the clients in availability or freshness (measured, never a failure)."""
     if not len(p.splits):

@@ -74,9 +74,15 @@ class Channels(RowView):
         return Receipts(rows, messages.send_of[rows])
 
     def forbid(
-        self, anomaly: str, rows: Int64, sentence: str, explained: Bool | bool = False, why: Statement | None = None,
-        of: int = 0, **facts: Fact,
-    ) -> Finding:  # fmt: skip
+        self,
+        anomaly: str,
+        rows: Int64,
+        sentence: str,
+        explained: Bool | bool = False,
+        why: Statement | None = None,
+        of: int = 0,
+        **facts: Fact,
+    ) -> Finding:
         """A rule that no message may break.
 
         Parameters
@@ -116,9 +122,15 @@ def delivery(c: Channels) -> Finding:
     facts = _facts(c)
     examined = {"sent": facts["sent"], "received": facts["received"]} if facts["received"] or reliable else {}
     return together(
-        c, "message", *rules, by_unit=examined, facts=facts, remarkable=False,
-        remark=_remark(facts), method="message ids" + (", reliable channels declared" if reliable else ""),
-    )  # fmt: skip
+        c,
+        "message",
+        *rules,
+        by_unit=examined,
+        facts=facts,
+        remarkable=False,
+        remark=_remark(facts),
+        method="message ids" + (", reliable channels declared" if reliable else ""),
+    )
 
 
 def no_creation(c: Channels) -> Iterator[Finding]:
@@ -126,9 +138,12 @@ def no_creation(c: Channels) -> Iterator[Finding]:
     messages = c.messages
     explained, why = c.missing(Kind.SEND, messages.orphans)
     yield c.forbid(
-        "received-but-never-sent", messages.orphans, "{receive} received message {message}, which nobody sent.",
-        explained, why and why.reworded(f"no send of its message is recorded, but {why}"),
-    )  # fmt: skip
+        "received-but-never-sent",
+        messages.orphans,
+        "{receive} received message {message}, which nobody sent.",
+        explained,
+        why and why.reworded(f"no send of its message is recorded, but {why}"),
+    )
     received = len(messages.receives) + len(messages.nameless[1])
     for rows, doubt in (
         (messages.nameless[1], Statement(Why.FIELD_MISSING, "it carries no message id")),
@@ -176,15 +191,17 @@ def right_ends(c: Channels, receives: Int64) -> Iterator[Finding]:
     claimed = c.peer[receives]
     peer = c.trace.columns["peer"]
     yield c.forbid(
-        "wrong-receiver", receives[(addressed != -1) & (addressed != process[receives])],
+        "wrong-receiver",
+        receives[(addressed != -1) & (addressed != process[receives])],
         "{receive} received message {message}, which {send} had sent to {addressed_to}.",
         addressed_to=lambda row, send: peer.at(send),
-    )  # fmt: skip
+    )
     yield c.forbid(
-        "wrong-sender", receives[(claimed != -1) & (claimed != process[sends])],
+        "wrong-sender",
+        receives[(claimed != -1) & (claimed != process[sends])],
         "{receive} received message {message} as if from {said_from}, but {send} sent it.",
         said_from=lambda row, send: peer.at(row),
-    )  # fmt: skip
+    )
 
 
 def same_contents(c: Channels, receives: Int64) -> Iterator[Finding]:
@@ -202,11 +219,13 @@ def is_content(name: str) -> bool:
 
 def _forbid_change(c: Channels, rows: Int64, name: str, column: AnyColumn) -> Finding:
     return c.forbid(
-        "contents-changed", rows,
+        "contents-changed",
+        rows,
         "Message {message} had {field} {sent} when {send} sent it, and {received} when {receive} received it.",
-        field=lambda row, send: name, sent=lambda row, send: column.at(send),
+        field=lambda row, send: name,
+        sent=lambda row, send: column.at(send),
         received=lambda row, send: column.at(row),
-    )  # fmt: skip
+    )
 
 
 def _another_copy(c: Channels, rows: Int64, column: AnyColumn) -> Bool:
@@ -230,10 +249,11 @@ def perfect_links(c: Channels) -> Iterator[Finding]:
     """PL2 and PL1: a reliable channel delivers each message at most once, and eventually."""
     messages = c.messages
     yield c.forbid(
-        "delivered-twice", messages.repeated,
+        "delivered-twice",
+        messages.repeated,
         "{receive} received message {message} again. Its channel is declared reliable, so each message must arrive "
         "exactly once.",
-    )  # fmt: skip
+    )
     explained: Bool | bool = True
     why: Statement | None = Statement(
         Why.NOT_SETTLED, "the run is not marked quiescent, so it may still have been in flight"
@@ -241,10 +261,13 @@ def perfect_links(c: Channels) -> Iterator[Finding]:
     if c.trace.run.quiescent:
         explained, why = c.missing(Kind.RECEIVE, messages.undelivered)
     yield c.forbid(
-        "never-delivered", messages.undelivered,
+        "never-delivered",
+        messages.undelivered,
         "Message {message}, sent at {receive}, never arrived. Its channel is declared reliable.",
-        explained, why and why.reworded(f"no receipt of its message is recorded, but {why}"), of=len(messages.sends),
-    )  # fmt: skip
+        explained,
+        why and why.reworded(f"no receipt of its message is recorded, but {why}"),
+        of=len(messages.sends),
+    )
 
 
 def _without_ids(c: Channels) -> Finding:
@@ -255,13 +278,20 @@ def _without_ids(c: Channels) -> Finding:
         rules = [not_before_it_was_sent(c)]
         more = np.flatnonzero((c.trace.kind == Kind.RECEIVE) & (c.peer >= 0) & (messages.send_of < 0))
         explained, _ = c.missing(Kind.SEND, more)
-        rules += [] if messages.doubtful else [c.forbid(
-            "received-but-never-sent", more[~explained],
-            "{receive} received a message from {sender}, but everything that {sender} sent to {receiver} had already "
-            "arrived.",
-            sender=lambda row, send: c.trace.processes[c.peer[row]],
-            receiver=lambda row, send: c.process(row),
-        )]  # fmt: skip
+        rules += (
+            []
+            if messages.doubtful
+            else [
+                c.forbid(
+                    "received-but-never-sent",
+                    more[~explained],
+                    "{receive} received a message from {sender}, but everything that {sender} sent to {receiver} had already "
+                    "arrived.",
+                    sender=lambda row, send: c.trace.processes[c.peer[row]],
+                    receiver=lambda row, send: c.process(row),
+                )
+            ]
+        )
     communication = int(c.trace.is_kind(Kind.SEND, Kind.RECEIVE).sum())
     sentence = f"{communication:,} sends and receives carry no message id (column message)"
     reason = Statement(Why.FIELD_MISSING, sentence, optional=True)
@@ -293,9 +323,14 @@ def _fifo_declared(execution: Execution) -> bool:
 
 
 @channel_rule(
-    "channel.fifo", "message", method="first receipts by channel", fields=("message", "peer"), measured=True,
-    declared=_fifo_declared, declaration="assume.channels.fifo = true",
-)  # fmt: skip
+    "channel.fifo",
+    "message",
+    method="first receipts by channel",
+    fields=("message", "peer"),
+    measured=True,
+    declared=_fifo_declared,
+    declaration="assume.channels.fifo = true",
+)
 def fifo(c: Channels) -> Finding:
     """Messages from one process to another are received in the order in which they were sent."""
     if c.messages.origin is Origin.MATCHED or not (

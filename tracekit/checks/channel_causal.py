@@ -54,9 +54,13 @@ def causal_order(c: Channels) -> Finding:
     overtaking = never(receipts[early], describe, bool(earlier), why, examined=examined)
     unknown = Statement(Why.EVENTS_MISSING, "its send is not recorded, or several sends fit it")
     return together(
-        c, "message", overtaking, Finding(examined, undecided=unclear, why=unknown), examined=overtaking.examined,
+        c,
+        "message",
+        overtaking,
+        Finding(examined, undecided=unclear, why=unknown),
+        examined=overtaking.examined,
         method="first receipts against the causal past of their sends",
-    )  # fmt: skip
+    )
 
 
 def _first_receipts(c: Channels, order: HappensBefore) -> tuple[Int64, Int64]:

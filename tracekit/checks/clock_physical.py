@@ -76,10 +76,18 @@ class Times(RowView):
 
 
 @rule(
-    Times, "clock.physical", "receive", method="declared bounds on skew, over happens-before",
-    fields=("time_ns", "message", "vclock"), allows_for_missing=True, columns=("time_ns",), measured=True,
-    applies=_applies, declared=_declared, declaration="assume.bounds.skew_ns",
-)  # fmt: skip
+    Times,
+    "clock.physical",
+    "receive",
+    method="declared bounds on skew, over happens-before",
+    fields=("time_ns", "message", "vclock"),
+    allows_for_missing=True,
+    columns=("time_ns",),
+    measured=True,
+    applies=_applies,
+    declared=_declared,
+    declaration="assume.bounds.skew_ns",
+)
 def physical(times: Times) -> Finding:
     """Physical clocks differ by no more than declared. This also measures their offsets and rates."""
     facts, remark = _measure(times) if len(times.readings) else ({}, "")
@@ -105,8 +113,10 @@ def physical(times: Times) -> Finding:
             "skew-beyond-bound",
             f"{times.event(cause)} happened before {times.event(row)} ({reason}), but is stamped {duration(behind)} "
             f"later. The clocks of {times.process(cause)} and {times.process(row)} are declared to differ by at most "
-            f"{duration(bound)}.", (cause, row), {"difference_ns": behind, "declared_ns": bound},
-        )  # fmt: skip
+            f"{duration(bound)}.",
+            (cause, row),
+            {"difference_ns": behind, "declared_ns": bound},
+        )
 
     return never(Facts(early[order]), describe, examined=compared, facts=facts, remark=remark, remarkable=False)
 

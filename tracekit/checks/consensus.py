@@ -114,9 +114,14 @@ def agreement(c: Consensus) -> Finding:
 
     decided = c.decided
     return one(
-        "value", per=["instance"], of=decided, among=(c.process[decided.at], "instance"), describe=describe,
-        certain=np.full(len(decided), True), examined=len(decided),
-    )  # fmt: skip
+        "value",
+        per=["instance"],
+        of=decided,
+        among=(c.process[decided.at], "instance"),
+        describe=describe,
+        certain=np.full(len(decided), True),
+        examined=len(decided),
+    )
 
 
 @rule(Consensus, "consensus.validity", "decision", "consensus.value", method="decisions, against inputs")
@@ -147,8 +152,15 @@ def _in_rounds(execution: Execution) -> bool:
     return bool(execution.trace.named("consensus.round").any())
 
 
-@rule(Consensus, "theory.flp", "instance", applies=_in_rounds, measured=True, fields=("consensus.round",),
-      method="rounds until the first decision")  # fmt: skip
+@rule(
+    Consensus,
+    "theory.flp",
+    "instance",
+    applies=_in_rounds,
+    measured=True,
+    fields=("consensus.round",),
+    method="rounds until the first decision",
+)
 def flp(c: Consensus) -> Finding:
     """How many rounds passed before the first decision (measured, never a failure)."""
     rounds = c.values_at("consensus.round")
@@ -179,8 +191,10 @@ def _remarks(c: Consensus, first: Values, open_: Values, crashed: int) -> list[s
         phrases.append(f"{count(len(first), 'decision')}, {after}")
     if len(open_) and not len(first):
         last = open_[::-1].first("process")
-        holds = [f"{c.names[process]} holds {c.value('consensus.value', int(at))}"
-                 for process, at in zip(last.process[:5], last.at[:5], strict=True)]  # fmt: skip
+        holds = [
+            f"{c.names[process]} holds {c.value('consensus.value', int(at))}"
+            for process, at in zip(last.process[:5], last.at[:5], strict=True)
+        ]
         down = f", {count(crashed, 'process')} crashed" if crashed else ""
         phrases.append(f"undecided after {count(int(open_.round.max()), 'round')}{down}: {listed(holds)}")
     return phrases

@@ -107,15 +107,22 @@ def agreement(g: Generals) -> Finding:
             "different-orders-obeyed",
             f"{both(names)} obeyed different orders{g.battle(first)}: {orders[0]} and {orders[1]}. All loyal "
             "lieutenants must obey the same order.",
-            [(at, g.text(at)) for at in (first, second)], facts={"generals": names, "orders": orders},
+            [(at, g.text(at)) for at in (first, second)],
+            facts={"generals": names, "orders": orders},
             rivals=(first, second),
-        )  # fmt: skip
+        )
 
     return one(
-        "order", per=["battle"], of=g.obeyed, among=(g.process[g.obeyed.at], "battle"), describe=describe,
-        certain=np.full(len(g.obeyed), not g.doubt), doubt=g.doubt, examined=len(g.obeyed),
+        "order",
+        per=["battle"],
+        of=g.obeyed,
+        among=(g.process[g.obeyed.at], "battle"),
+        describe=describe,
+        certain=np.full(len(g.obeyed), not g.doubt),
+        doubt=g.doubt,
+        examined=len(g.obeyed),
         broken_assumptions=g.broken_assumptions,
-    )  # fmt: skip
+    )
 
 
 @rule(Generals, "generals.validity", "obeyed order", method="orders obeyed, against those given")
@@ -138,6 +145,10 @@ def validity(g: Generals) -> Finding:
         )
 
     return every(
-        obeyed, answer(obeyed.order == given.order), describe, certain=np.full(len(obeyed), not g.doubt),
-        doubt=g.doubt, broken_assumptions=g.broken_assumptions,
-    )  # fmt: skip
+        obeyed,
+        answer(obeyed.order == given.order),
+        describe,
+        certain=np.full(len(obeyed), not g.doubt),
+        doubt=g.doubt,
+        broken_assumptions=g.broken_assumptions,
+    )

@@ -153,9 +153,15 @@ class Partitions(Timeline):
 
 
 @rule(
-    Partitions, "partition.one-record", "offset", "partition.name", "partition.offset", "partition.record",
-    reads=(), selects=RECORDS,
-)  # fmt: skip
+    Partitions,
+    "partition.one-record",
+    "offset",
+    "partition.name",
+    "partition.offset",
+    "partition.record",
+    reads=(),
+    selects=RECORDS,
+)
 def one_record(p: Partitions) -> Finding:
     """An offset of a partition has one record, whoever appends or receives it."""
     records = p.appended + p.delivered
@@ -168,9 +174,10 @@ def one_record(p: Partitions) -> Finding:
             "two-records-at-one-offset",
             f"Two different records are at {p.offset(first)}: {p.name(first)} recorded {one}, and {p.name(second)} "
             f"recorded {other}. An offset must hold only one record.",
-            [(at, p.text(at)) for at in (first, second)], facts={"records": [one, other]},
+            [(at, p.text(at)) for at in (first, second)],
+            facts={"records": [one, other]},
             rivals=(first, second),
-        )  # fmt: skip
+        )
 
     return one(
         "record", per=["partition", "offset"], of=records, describe=describe, certain=np.full(len(records), True)
@@ -178,9 +185,13 @@ def one_record(p: Partitions) -> Finding:
 
 
 @rule(
-    Partitions, "partition.durability", "acknowledged record", "partition.name", "partition.offset",
+    Partitions,
+    "partition.durability",
+    "acknowledged record",
+    "partition.name",
+    "partition.offset",
     reads=("partition.group",),
-)  # fmt: skip
+)
 def durability(p: Partitions) -> Finding:
     """No consumer skips an acknowledged record that nobody ever receives."""
     appended = p.appended.first("partition", "offset")
@@ -213,8 +224,9 @@ def durability(p: Partitions) -> Finding:
             f"The record at {p.offset(at)} is lost. It was acknowledged at {p.name(at)}, but {p.name(after)} jumped "
             f"from offset {offsets[0]} to {offsets[1]}, and no consumer got it. Acknowledged records must be "
             "delivered.",
-            [(position, p.text(position)) for position in (at, before, after)], facts={"passed by": p.name(after)},
-        )  # fmt: skip
+            [(position, p.text(position)) for position in (at, before, after)],
+            facts={"passed by": p.name(after)},
+        )
 
     return every(
         missing[passed],
@@ -259,7 +271,7 @@ def order(p: Partitions) -> Finding:
             "assignment in between. Records of a partition must be delivered in offset order.",
             [(position, p.text(position)) for position in (int(got.since[back[i]]), before, at) if position >= 0],
             facts={"consumer": p.name(at)},
-        )  # fmt: skip
+        )
 
     return every(
         got[back],
@@ -304,6 +316,10 @@ def ownership(p: Partitions) -> Finding:
         "its consumer had given up the partition, but it is not known whether another owned it by then",
     )
     return every(
-        late, answers, describe, why, examined=len(p.delivered),
+        late,
+        answers,
+        describe,
+        why,
+        examined=len(p.delivered),
         rests_on=(Statement(Assumed.REAL_TIME, f"order between consumers: {time.text}"),) if len(late) else (),
-    )  # fmt: skip
+    )

@@ -25,9 +25,14 @@ def _claimed(name: str) -> Callable[[Execution], bool]:
 
 
 @rule(
-    Partitions, "partition.contiguous", "delivery", *NEEDS, applies=_claimed("partition.contiguous"), measured=True,
+    Partitions,
+    "partition.contiguous",
+    "delivery",
+    *NEEDS,
+    applies=_claimed("partition.contiguous"),
+    measured=True,
     reads=("partition.group",),
-)  # fmt: skip
+)
 def contiguous(p: Partitions) -> Finding:
     """Consumers read a partition from its beginning, and neither skip nor repeat a record within an assignment."""
     return together(p, "delivery", _gaps(p), _unread(p), examined=len(p.delivered))
@@ -80,16 +85,22 @@ def _unread(p: Partitions) -> Finding:
             "record-never-read",
             f"No consumer got the acknowledged record at {p.offset(at)}, although {p.name(other)} got offset "
             f"{p.value('partition.offset', other)}. Consumers read a partition from its beginning.",
-            [(step, p.text(step)) for step in (at, other)], facts={"passed by": p.name(other)},
-        )  # fmt: skip
+            [(step, p.text(step)) for step in (at, other)],
+            facts={"passed by": p.name(other)},
+        )
 
     return never(lost, describe, bool(p.named("partition.miss").any()), MISSED)
 
 
 @rule(
-    Partitions, "partition.producer", "record", *NEEDS, "partition.record",
-    applies=_claimed("partition.producer"), measured=True,
-)  # fmt: skip
+    Partitions,
+    "partition.producer",
+    "record",
+    *NEEDS,
+    "partition.record",
+    applies=_claimed("partition.producer"),
+    measured=True,
+)
 def producer(p: Partitions) -> Finding:
     """A producer's records are stored once each, in the order of sending, and not at all if they were rejected."""
     stored = p.appended + p.delivered
@@ -101,9 +112,10 @@ def producer(p: Partitions) -> Finding:
             "record-stored-twice",
             f"The record {p.value('partition.record', first)} is at {p.offset(first)}, and also at offset "
             f"{p.value('partition.offset', second)}. A record that was sent once must be stored once.",
-            [(at, p.text(at)) for at in (first, second)], facts={"record": str(p.value("partition.record", first))},
+            [(at, p.text(at)) for at in (first, second)],
+            facts={"record": str(p.value("partition.record", first))},
             rivals=(first, second),
-        )  # fmt: skip
+        )
 
     once = one("offset", per=["partition", "record"], of=stored, describe=describe)
     return together(p, "record", once, _reordered(p), _rejected(p), examined=once.examined)
@@ -121,8 +133,9 @@ def _reordered(p: Partitions) -> Finding:
             f"{p.name(at)} appended a record at {p.offset(at)} after one at offset "
             f"{p.value('partition.offset', before)}. A producer's records must be stored in the order in which they "
             "were sent.",
-            [(step, p.text(step)) for step in (before, at)], facts={"producer": p.name(at)},
-        )  # fmt: skip
+            [(step, p.text(step)) for step in (before, at)],
+            facts={"producer": p.name(at)},
+        )
 
     return never(sent[back + 1], describe)
 
@@ -141,7 +154,8 @@ def _rejected(p: Partitions) -> Finding:
             "rejected-record-delivered",
             f"{p.name(at)} got the record {p.value('partition.record', at)}, but {p.name(other)} was told that sending "
             "it had failed. A rejected record must not be delivered.",
-            [(step, p.text(step)) for step in (other, at)], facts={"consumer": p.name(at)},
-        )  # fmt: skip
+            [(step, p.text(step)) for step in (other, at)],
+            facts={"consumer": p.name(at)},
+        )
 
     return never(got[delivery], describe)

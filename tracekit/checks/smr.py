@@ -93,9 +93,18 @@ class Machines(Timeline):
         index = np.where(own, index[at], -1)
         slots = replace(events, process=index).codes("machine", "process")
         return ReplicaSteps(
-            at, events.process, events.machine, events.codes("process", "machine"), index, slots, command[at],
-            request[at], state[at], executed[at], (self._restart | self._crash)[at],
-        )  # fmt: skip
+            at,
+            events.process,
+            events.machine,
+            events.codes("process", "machine"),
+            index,
+            slots,
+            command[at],
+            request[at],
+            state[at],
+            executed[at],
+            (self._restart | self._crash)[at],
+        )
 
     @cached_property
     def _restart(self) -> Bool:
@@ -207,8 +216,11 @@ smr_rule = partial(rule, Machines)
 
 
 @smr_rule(
-    "smr.slot-agreement", "applied command", method="commands applied, by index", reads=("smr.command", "smr.index"),
-)  # fmt: skip
+    "smr.slot-agreement",
+    "applied command",
+    method="commands applied, by index",
+    reads=("smr.command", "smr.index"),
+)
 def slot_agreement(machines: Machines) -> Finding:
     """No two replicas apply different commands at the same index."""
     applied = machines.in_file_order(machines.steps[machines.applied])
@@ -228,10 +240,15 @@ def slot_agreement(machines: Machines) -> Finding:
         )
 
     return one(
-        "command", per=["slot"], of=applied, among=(applied.process, "index"), describe=describe,
-        certain=np.full(len(applied), True), examined=len(applied),
+        "command",
+        per=["slot"],
+        of=applied,
+        among=(applied.process, "index"),
+        describe=describe,
+        certain=np.full(len(applied), True),
+        examined=len(applied),
         reasons=machines.without_index("command") or machines.merely_counts("smr.command", "smr.index"),
-    )  # fmt: skip
+    )
 
 
 @smr_rule("smr.state", "state", method="digests of states, by index", reads=("smr.state",))
@@ -256,15 +273,23 @@ def state(machines: Machines) -> Finding:
 
     missing = () if len(states) or not machines.applied.any() else missing_fields(machines.execution, "smr.state")
     return one(
-        "state", per=["slot"], of=states, among=(states.process, "index"), describe=describe,
-        certain=np.full(len(states), True), examined=len(states), reasons=machines.without_index("state") or missing,
-    )  # fmt: skip
+        "state",
+        per=["slot"],
+        of=states,
+        among=(states.process, "index"),
+        describe=describe,
+        certain=np.full(len(states), True),
+        examined=len(states),
+        reasons=machines.without_index("state") or missing,
+    )
 
 
 @smr_rule(
-    "smr.prefix", "applied command", method="each command applied, against the state before it",
+    "smr.prefix",
+    "applied command",
+    method="each command applied, against the state before it",
     reads=("smr.command", "smr.index"),
-)  # fmt: skip
+)
 def prefix(machines: Machines) -> Finding:
     """A replica applies command i + 1 only to the state after command i."""
     chosen = np.flatnonzero(machines.applied & (machines.index_before >= 0))
@@ -304,9 +329,11 @@ def _line_before(name: str, index: int, last: int) -> str:
 
 
 @smr_rule(
-    "smr.exactly-once", "applied request", method="each executed request against its replica's state",
+    "smr.exactly-once",
+    "applied request",
+    method="each executed request against its replica's state",
     reads=("smr.command", "smr.index"),
-)  # fmt: skip
+)
 def exactly_once(machines: Machines) -> Finding:
     """A replica never executes a client request that its state already contains."""
     steps = machines.steps
@@ -333,10 +360,15 @@ def exactly_once(machines: Machines) -> Finding:
             f"{name} executed request {request} again, as command {steps.index[second]}, although its state already "
             f"included it (command {steps.index[first]}).{kept}",
             [(at, machines.text(at)) for at in steps.at[[first, *restarts, second]]],
-            facts={"process": name, "request": request, "index": steps.index[second], "before": steps.index[first],
-                   "restarted": len(restarts) > 0},
+            facts={
+                "process": name,
+                "request": request,
+                "index": steps.index[second],
+                "before": steps.index[first],
+                "restarted": len(restarts) > 0,
+            },
             missing="" if len(restarts) else f"{name} restarts from a state before command {steps.index[first]}",
-        )  # fmt: skip
+        )
 
     assumed = Statement(
         Assumed.CONVENTION, "every command applied was executed (assumed: smr.executed is not recorded)"

@@ -24,9 +24,13 @@ FITTING = {SYNCHRONY: "synchronous", PARTIAL_SYNCHRONY: "partially synchronous"}
 OMISSIONS = ("fault.send-omission", "fault.receive-omission")
 BYZANTINE = ("fault.byzantine",)
 LINKS = (
-    "fault.loss", "fault.drop", "fault.partition", "fault.one-way-partition", "fault.flapping-partition",
+    "fault.loss",
+    "fault.drop",
+    "fault.partition",
+    "fault.one-way-partition",
+    "fault.flapping-partition",
     "start-partition",
-)  # fmt: skip
+)
 """Faults of the network rather than of a process."""
 
 
@@ -64,8 +68,15 @@ def _failed(execution: Execution) -> bool:
     return bool(others.any() and trace.is_kind(Kind.CRASH, Kind.FAULT).any())
 
 
-@rule(Faults, "theory.system-model", "process", applies=_failed, measured=True, fields=("fault.process",),
-      method="declared network, measured delays, recorded faults")  # fmt: skip
+@rule(
+    Faults,
+    "theory.system-model",
+    "process",
+    applies=_failed,
+    measured=True,
+    fields=("fault.process",),
+    method="declared network, measured delays, recorded faults",
+)
 def system_model(f: Faults) -> Finding:
     """How timely the network was, and which processes failed in which way (measured, never a failure)."""
     run = f.trace.run
@@ -76,9 +87,14 @@ def system_model(f: Faults) -> Finding:
     failed = {"crashed": f.crashed, "omitted messages": f.affected_by(OMISSIONS), "Byzantine": f.affected_by(BYZANTINE)}
     links = [name.removeprefix("fault.") for name in LINKS if f.named(name).any()]
     facts: dict[str, Any] = {
-        "network_declared": declared, "delays_fit": measured, "processes": processes, "tolerated": run.f,
-        "failed": failed, "most_down": f.most_down, "links": links,
-    }  # fmt: skip
+        "network_declared": declared,
+        "delays_fit": measured,
+        "processes": processes,
+        "tolerated": run.f,
+        "failed": failed,
+        "most_down": f.most_down,
+        "links": links,
+    }
     return Finding(processes, facts=facts, remark=_remark(facts), remarkable=False)
 
 

@@ -110,10 +110,16 @@ class Delays(Channels):
 
 
 @rule(
-    Delays, "timing.synchrony", "message", applies=messages_recorded, allows_for_missing=True, measured=True,
+    Delays,
+    "timing.synchrony",
+    "message",
+    applies=messages_recorded,
+    allows_for_missing=True,
+    measured=True,
     fields=("true_time_ns", "time_ns", "message", "peer"),
-    declared=lambda execution: "delay_ns" in execution.trace.run.bounds, declaration="assume.bounds.delay_ns",
-)  # fmt: skip
+    declared=lambda execution: "delay_ns" in execution.trace.run.bounds,
+    declaration="assume.bounds.delay_ns",
+)
 def synchrony(d: Delays) -> Finding:
     """Messages arrive within the declared bound: always, or from the declared time of stabilization on."""
     guesses = hints(d)
@@ -158,12 +164,16 @@ def in_time(d: Delays) -> Iterator[Finding]:
     stable = bounds.get("gst_ns")
     since = "." if stable is None else f", from {duration(stable)} on."
     yield d.forbid(
-        "late-message", late,
+        "late-message",
+        late,
         "The message from {send} to {receive} took {delay}, but the declared bound is {declared}" + since,
-        bool(earlier), why,
-        of=total, delay_ns=lambda row, send: int(d.time[row]) - int(d.time[send]),
-        declared_ns=lambda row, send: bounds["delay_ns"], sent_ns=lambda row, send: int(d.time[send]),
-    )  # fmt: skip
+        bool(earlier),
+        why,
+        of=total,
+        delay_ns=lambda row, send: int(d.time[row]) - int(d.time[send]),
+        declared_ns=lambda row, send: bounds["delay_ns"],
+        sent_ns=lambda row, send: int(d.time[send]),
+    )
 
 
 def eventually(d: Delays) -> Iterator[Finding]:
@@ -237,11 +247,15 @@ def hints(d: Delays) -> list[str]:
     unheard[d.trace.process[d.trace.is_kind(Kind.CRASH)]] = 0
     return [
         *_equivocations(d),
-        *(f"{processes[p]} may have crashed: {count(int(unheard[p]), 'message')} sent to it after its last event"
-          for p in np.flatnonzero(unheard)),
-        *(f"{processes[p]} may have missed {count(int(ignored[p]), 'message')} sent to it while it was up"
-          for p in np.flatnonzero(ignored)),
-    ]  # fmt: skip
+        *(
+            f"{processes[p]} may have crashed: {count(int(unheard[p]), 'message')} sent to it after its last event"
+            for p in np.flatnonzero(unheard)
+        ),
+        *(
+            f"{processes[p]} may have missed {count(int(ignored[p]), 'message')} sent to it while it was up"
+            for p in np.flatnonzero(ignored)
+        ),
+    ]
 
 
 def _unexplained(d: Delays, sends: Int64) -> Int64:

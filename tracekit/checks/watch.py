@@ -159,9 +159,14 @@ class Watches(Timeline):
 
 
 @rule(
-    Watches, "watch.unique", "watch event", *NEEDS, method="events by watch, revision and key",
-    reads=("watch.id",), selects=EVENTS,
-)  # fmt: skip
+    Watches,
+    "watch.unique",
+    "watch event",
+    *NEEDS,
+    method="events by watch, revision and key",
+    reads=("watch.id",),
+    selects=EVENTS,
+)
 def unique(w: Watches) -> Finding:
     """A watch reports a change at most once."""
 
@@ -173,16 +178,21 @@ def unique(w: Watches) -> Finding:
             "watch-event-repeated",
             f"{name} saw the change of {key} at revision {revision} twice in one watch. A watch must report each "
             "change only once.",
-            [(at, w.text(at)) for at in alike.at[:2]], facts={"process": name, "key": key, "revision": revision},
-        )  # fmt: skip
+            [(at, w.text(at)) for at in alike.at[:2]],
+            facts={"process": name, "key": key, "revision": revision},
+        )
 
     return one("at", per=["watch", "revision", "key"], of=w.events, describe=describe, examined=len(w.events))
 
 
 @rule(
-    Watches, "watch.ordered", "watch event", "watch.revision", method="each event against all earlier steps",
+    Watches,
+    "watch.ordered",
+    "watch event",
+    "watch.revision",
+    method="each event against all earlier steps",
     reads=("watch.id",),
-)  # fmt: skip
+)
 def ordered(w: Watches) -> Finding:
     """A watch never goes back before an event, a progress notification, or the revision that it started from."""
     late = [(watch, step) for watch in w.watches for step in np.flatnonzero(watch.goes_back)[:1]]
@@ -199,8 +209,9 @@ def ordered(w: Watches) -> Finding:
             "watch-event-out-of-order" if watch.event[step] else "watch-progress-out-of-order",
             f"{name} {saw} {revision} {'after' if watch.event[ahead] else how} revision "
             f"{watch.revision[ahead]}. A watch must only move forward.",
-            [(at, w.text(at)) for at in watch.at[[ahead, step]]], facts={"process": name, "revision": revision},
-        )  # fmt: skip
+            [(at, w.text(at)) for at in watch.at[[ahead, step]]],
+            facts={"process": name, "revision": revision},
+        )
 
     return Finding(int(w.watches.facts.event.sum()), late, describe)
 
@@ -210,9 +221,15 @@ def _has_responses(execution: Execution) -> bool:
 
 
 @rule(
-    Watches, "watch.atomic", "watch event", *NEEDS, applies=_has_responses, method="responses by watch and revision",
-    reads=("watch.id", "watch.response"), selects=EVENTS,
-)  # fmt: skip
+    Watches,
+    "watch.atomic",
+    "watch event",
+    *NEEDS,
+    applies=_has_responses,
+    method="responses by watch and revision",
+    reads=("watch.id", "watch.response"),
+    selects=EVENTS,
+)
 def atomic(w: Watches) -> Finding:
     """A watch reports all changes of one revision in one response."""
     response = w.numbers("watch.response")
@@ -241,9 +258,15 @@ def _has_keys(execution: Execution) -> bool:
 
 
 @rule(
-    Watches, "watch.filter", "watch event", "watch.key", applies=_has_keys, method="events against their watch",
-    reads=("watch.id", "watch.revision"), selects=("watch.create", *EVENTS),
-)  # fmt: skip
+    Watches,
+    "watch.filter",
+    "watch event",
+    "watch.key",
+    applies=_has_keys,
+    method="events against their watch",
+    reads=("watch.id", "watch.revision"),
+    selects=("watch.create", *EVENTS),
+)
 def own_keys(w: Watches) -> Finding:
     """A watch reports only the keys that it watches."""
     events, created = w.with_creations
@@ -260,16 +283,21 @@ def own_keys(w: Watches) -> Finding:
         return w.violation(
             "watch-event-unwatched",
             f"{name} saw a change of {key}, which it does not watch. A watch must report only its own keys.",
-            [(step, w.text(step)) for step in (start, at)], facts={"process": name, "key": key},
-        )  # fmt: skip
+            [(step, w.text(step)) for step in (start, at)],
+            facts={"process": name, "key": key},
+        )
 
     return never(events[foreign], describe, examined=len(events))
 
 
 @rule(
-    Watches, "watch.complete", "watch", *NEEDS, method="each watch against acknowledged writes and other watches",
+    Watches,
+    "watch.complete",
+    "watch",
+    *NEEDS,
+    method="each watch against acknowledged writes and other watches",
     reads=("watch.id",),
-)  # fmt: skip
+)
 def complete(w: Watches) -> Finding:
     """A watch that has moved past a revision has reported its changes."""
     gaps = []

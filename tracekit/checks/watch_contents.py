@@ -109,9 +109,14 @@ def _has_types(execution: Execution) -> bool:
 
 
 @rule(
-    Contents, "watch.content", "watch event", applies=_has_types, method="events against writes",
-    reads=(*NEEDS, "watch.type", "watch.value"), selects=EVENTS,
-)  # fmt: skip
+    Contents,
+    "watch.content",
+    "watch event",
+    applies=_has_types,
+    method="events against writes",
+    reads=(*NEEDS, "watch.type", "watch.value"),
+    selects=EVENTS,
+)
 def content(w: Contents) -> Finding:
     """An event reports the change that was made at its revision."""
     events = w.versions(w.events[w.present("watch.type")[w.events.at]])
@@ -183,9 +188,14 @@ def _previous_changes(w: Contents) -> tuple[Versions, Bool]:
 
 
 @rule(
-    Contents, "watch.previous", "watch event", applies=_has_previous, method="events against earlier changes",
-    reads=(*NEEDS, "watch.type", "watch.value", "watch.created", "watch.previous_*"), selects=EVENTS,
-)  # fmt: skip
+    Contents,
+    "watch.previous",
+    "watch event",
+    applies=_has_previous,
+    method="events against earlier changes",
+    reads=(*NEEDS, "watch.type", "watch.value", "watch.created", "watch.previous_*"),
+    selects=EVENTS,
+)
 def previous(w: Contents) -> Finding:
     """An event is right about whether its key existed, and about the key's previous value and revision."""
     events = w.events

@@ -97,9 +97,14 @@ class Zab(Timeline):
 
 
 @rule(
-    Zab, "zab.one-leader", "election", "zab.epoch", method="leaders by epoch",
-    applies=lambda execution: "zab.lead" in execution.trace.names, reads=(),
-)  # fmt: skip
+    Zab,
+    "zab.one-leader",
+    "election",
+    "zab.epoch",
+    method="leaders by epoch",
+    applies=lambda execution: "zab.lead" in execution.trace.names,
+    reads=(),
+)
 def one_leader(zab: Zab) -> Finding:
     """At most one leader is established for an epoch."""
     at = np.flatnonzero(zab.named("zab.lead"))
@@ -113,14 +118,20 @@ def one_leader(zab: Zab) -> Finding:
             "two-leaders-in-epoch",
             f"{listed(names)} {'both' if len(names) == 2 else 'all'} led epoch {epoch}. "
             "An epoch has at most one leader.",
-            [(at, zab.text(at)) for at in rivals.at], facts={"epoch": epoch, "leaders": names},
+            [(at, zab.text(at)) for at in rivals.at],
+            facts={"epoch": epoch, "leaders": names},
             rivals=rivals.at,
-        )  # fmt: skip
+        )
 
     return one(
-        "server", per=["epoch"], of=known, describe=describe, certain=known.at >= 0,
-        undecided=at[leaders.epoch < 0], why=Statement(Why.FIELD_MISSING, "the epoch is not recorded (zab.epoch)"),
-    )  # fmt: skip
+        "server",
+        per=["epoch"],
+        of=known,
+        describe=describe,
+        certain=known.at >= 0,
+        undecided=at[leaders.epoch < 0],
+        why=Statement(Why.FIELD_MISSING, "the epoch is not recorded (zab.epoch)"),
+    )
 
 
 log_rule = partial(rule, Zab, applies=lambda execution: "zab.log" in execution.trace.names)
@@ -176,9 +187,12 @@ def log_order(zab: Zab) -> Finding:
 
 
 @log_rule(
-    "zab.same-history", "transaction", "zab.zxid", method="the predecessor of each zxid, after the last snapshot",
+    "zab.same-history",
+    "transaction",
+    "zab.zxid",
+    method="the predecessor of each zxid, after the last snapshot",
     reads=(),
-)  # fmt: skip
+)
 def same_history(zab: Zab) -> Finding:
     """Servers that replay a transaction replay the same one before it."""
     links = zab.links[zab.links.previous < zab.links.zxid]

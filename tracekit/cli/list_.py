@@ -75,11 +75,15 @@ def _checks() -> list[dict[str, Any]]:
 
     return [
         {
-            "name": c.name, "summary": c.summary, "requires": list(c.columns), "needs": c.page.get("Needs", ""),
-            "reference": c.page.get("Reference", ""), "default": "measured" if c.measured else "required",
+            "name": c.name,
+            "summary": c.summary,
+            "requires": list(c.columns),
+            "needs": c.page.get("Needs", ""),
+            "reference": c.page.get("Reference", ""),
+            "default": "measured" if c.measured else "required",
         }
         for c in checks().values()
-    ]  # fmt: skip
+    ]
 
 
 def _formats() -> list[dict[str, Any]]:
@@ -93,12 +97,15 @@ def _protocols() -> list[dict[str, Any]]:
 
     return [
         {
-            "name": p.name, "summary": p.summary, "reference": p.reference, "claims": list(p.claims),
+            "name": p.name,
+            "summary": p.summary,
+            "reference": p.reference,
+            "claims": list(p.claims),
             "faults": dict(p.faults),
             "mutants": [{"name": m.name, "breaks": m.breaks, "caught_by": m.caught_by} for m in p.mutants],
         }
         for p in protocols().values()
-    ]  # fmt: skip
+    ]
 
 
 def _models() -> list[dict[str, Any]]:
@@ -106,11 +113,14 @@ def _models() -> list[dict[str, Any]]:
 
     return [
         {
-            "name": m.name, "summary": m.summary, "functions": sorted(m.functions or ()), "values": m.values,
+            "name": m.name,
+            "summary": m.summary,
+            "functions": sorted(m.functions or ()),
+            "values": m.values,
             "options": {name: "N" if values == ("1",) else "|".join(values) for name, values in m.options.items()},
         }
         for m in models().values()
-    ]  # fmt: skip
+    ]
 
 
 def _samples() -> list[dict[str, Any]]:
@@ -120,8 +130,12 @@ def _samples() -> list[dict[str, Any]]:
 
 
 _LISTS = {
-    "checks": _checks, "formats": _formats, "protocols": _protocols, "models": _models, "samples": _samples,
-}  # fmt: skip
+    "checks": _checks,
+    "formats": _formats,
+    "protocols": _protocols,
+    "models": _models,
+    "samples": _samples,
+}
 _NEXT = {
     "checks": "next: tracekit explain NAME",
     "formats": "next: tracekit analyze FILE, or tracekit explain NAME",

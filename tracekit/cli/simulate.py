@@ -76,7 +76,10 @@ def _command(protocol: Protocol) -> click.Command:
             f"Default: {protocol.default_nodes}.",
         ),
         click.Option(
-            ["--seed"], type=click.IntRange(0), default=0, metavar="N",
+            ["--seed"],
+            type=click.IntRange(0),
+            default=0,
+            metavar="N",
             help="Use this random seed. In the simulator, the same seed always gives the same trace. Default: 0.",
         ),
         click.Option(
@@ -96,7 +99,9 @@ def _command(protocol: Protocol) -> click.Command:
             shell_complete=offer(lambda: [*protocol.faults, *protocol.other_faults], files=True),
         ),
         click.Option(
-            ["--mutant"], metavar="NAME", help="Run a mutant, which is the protocol with one deliberate bug.",
+            ["--mutant"],
+            metavar="NAME",
+            help="Run a mutant, which is the protocol with one deliberate bug.",
             shell_complete=offer(lambda: [mutant.name for mutant in protocol.mutants]),
         ),
         click.Option(
@@ -117,10 +122,12 @@ def _command(protocol: Protocol) -> click.Command:
             "does not hold. Only the last run is written. Default: one run, which is not analyzed.",
         ),
         click.Option(
-            ["-o", "--output"], type=click.Path(dir_okay=False), required=True,
+            ["-o", "--output"],
+            type=click.Path(dir_okay=False),
+            required=True,
             help="Write the trace to this file, which must end in .parquet.",
         ),
-    ]  # fmt: skip
+    ]
     if len(protocol.transports) > 1:
         help_text = (
             "Run in the simulator (sim), or run each node as a real process on this machine (tcp). Over TCP, the seed "
@@ -130,9 +137,10 @@ def _command(protocol: Protocol) -> click.Command:
         options.insert(3, click.Option(["--transport"], type=choice, default="sim", help=help_text))
     for name, setting in protocol.settings.items():
         flag = click.Option(
-            [f"--{name}", f"setting_{name}"], type=click.Choice(setting.values), help=f"{setting.meaning} Default: "
-            f"{setting.default}, unless the mutant needs another value."
-        )  # fmt: skip
+            [f"--{name}", f"setting_{name}"],
+            type=click.Choice(setting.values),
+            help=f"{setting.meaning} Default: {setting.default}, unless the mutant needs another value.",
+        )
         options.insert(-2, flag)
     return click.Command(
         protocol.name,
@@ -176,11 +184,17 @@ def _schedules(protocol: Protocol) -> str:
     width = max(map(len, takes), default=0) + 2
     lines = [f"    {line}" for line in protocol.schedule.splitlines() if line]
     keys = [f"  {key:<{width}}{', '.join(names)}" for key, names in takes.items()]
-    return "\n".join([
-        "\b", "A schedule is a TOML file with one table for each fault.",
-        "Without `for`, a fault lasts until the clients finish.",
-        *lines, "\n\b", "Keys that each fault needs, in addition to `at`:", *keys,
-    ])  # fmt: skip
+    return "\n".join(
+        [
+            "\b",
+            "A schedule is a TOML file with one table for each fault.",
+            "Without `for`, a fault lasts until the clients finish.",
+            *lines,
+            "\n\b",
+            "Keys that each fault needs, in addition to `at`:",
+            *keys,
+        ]
+    )
 
 
 def _run(protocol: Protocol, faults: str | None, runs: int | None, output: str, **values: Any) -> int:

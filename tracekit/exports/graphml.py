@@ -61,6 +61,9 @@ def _value(value: Any) -> Any:
 
 
 EXPORT = diagram(
-    "graphml", "the happens-before graph, with all fields of each event", (".graphml",), draw,
+    "graphml",
+    "the happens-before graph, with all fields of each event",
+    (".graphml",),
+    draw,
     "open {} with networkx.read_graphml, Gephi or yEd",
-)  # fmt: skip
+)

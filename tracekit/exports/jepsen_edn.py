@@ -49,9 +49,11 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     operations = operations_of(trace)
     if not len(operations):
         raise TracekitError(
-            "TK242", "the run has no client operations, and a Jepsen history holds nothing else", at=trace.path,
+            "TK242",
+            "the run has no client operations, and a Jepsen history holds nothing else",
+            at=trace.path,
             help="use a mapping to say which lines or spans are operations; see tracekit explain mapping",
-        )  # fmt: skip
+        )
     # Entry 2k is the invocation of operation k, and 2k + 1 its completion. Operations that touch are concurrent.
     times = np.stack([operations.start, np.maximum(operations.start, operations.end)], axis=1).ravel()
     order = order_by(times, np.arange(len(times)) % 2)
@@ -94,12 +96,15 @@ def _members(trace: Trace, steps: ListColumn | None, operations: Operations, whi
     # An unknown outcome is written at the end, where its time would be out of order.
     timed = np.where(completes, np.where(outcome == Outcome.INFO, -1, completion), invoke)
     return concatenate(
-        ", :type ", pa.array(TYPES).take(np.where(completes, outcome, len(Outcome))),
-        ", :f ", _each(f, _keyword).fill_null("nil"),
-        ", :value ", pc.coalesce(concatenate("[", as_json(key), " ", value, "]"), value),
+        ", :type ",
+        pa.array(TYPES).take(np.where(completes, outcome, len(Outcome))),
+        ", :f ",
+        _each(f, _keyword).fill_null("nil"),
+        ", :value ",
+        pc.coalesce(concatenate("[", as_json(key), " ", value, "]"), value),
         concatenate(", :time ", cells(trace, "time_ns", timed)).fill_null(""),
         concatenate(", :client ", as_json(pa.array(trace.processes).take(operations.process[which])), "}"),
-    )  # fmt: skip
+    )
 
 
 def _values(trace: Trace, transactions: ListColumn | None, rows: Int64) -> pa.Array:

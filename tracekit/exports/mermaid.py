@@ -66,6 +66,9 @@ def _escape(text: str) -> str:
 
 
 EXPORT = diagram(
-    "mermaid", "a sequence diagram of a window, for Markdown", (".mmd", ".mermaid"), draw,
+    "mermaid",
+    "a sequence diagram of a window, for Markdown",
+    (".mmd", ".mermaid"),
+    draw,
     "paste {} into a ```mermaid block of a Markdown page",
-)  # fmt: skip
+)

@@ -61,9 +61,12 @@ def _request(spans: _Spans, some: slice) -> str:
     table = pa.table({"resource": _attributes(spans.resource, some, size), "span": objects})
     groups = table.group_by("resource", use_threads=False).aggregate([("span", "list")])
     resources = concatenate(
-        '{"resource":{"attributes":', groups["resource"], '},"scopeSpans":[{"spans":[',
-        pc.binary_join(groups["span_list"], ","), "]}]}",
-    )  # fmt: skip
+        '{"resource":{"attributes":',
+        groups["resource"],
+        '},"scopeSpans":[{"spans":[',
+        pc.binary_join(groups["span_list"], ","),
+        "]}]}",
+    )
     return '{"resourceSpans":[' + ",".join(resources.to_pylist()) + "]}"
 
 
@@ -87,10 +90,14 @@ def _of_spans(table: SpanTable) -> _Spans:
     owners, requests, ids = ([link[k] for link in links] for k in range(3))
     error = concatenate(',"message":', as_json(table.text("span.error"))).fill_null("")
     members = {
-        "traceId": _ids(table.text("span.trace").fill_null("1"), 32), "spanId": _ids(table.text("span.id"), 16),
-        "parentSpanId": _ids(table.text("span.parent"), 16), "name": table.text("span.name"),
-        "kind": pa.array(table.kinds()), "startTimeUnixNano": start, "endTimeUnixNano": end,
-    }  # fmt: skip
+        "traceId": _ids(table.text("span.trace").fill_null("1"), 32),
+        "spanId": _ids(table.text("span.id"), 16),
+        "parentSpanId": _ids(table.text("span.parent"), 16),
+        "name": table.text("span.name"),
+        "kind": pa.array(table.kinds()),
+        "startTimeUnixNano": start,
+        "endTimeUnixNano": end,
+    }
     nested = {
         "status": concatenate('{"code":', table.failed() + 1, error, "}"),
         "links": _links(len(table), pa.array(owners, pa.int64()), *(pa.array(x, pa.string()) for x in (requests, ids))),
@@ -114,9 +121,13 @@ def _of_events(window: Window) -> _Spans:
     kind[window.sends] = SpanKind.PRODUCER
     kind[window.receives] = SpanKind.CONSUMER
     members = {
-        "traceId": pa.repeat(request, len(rows)), "spanId": _ids(concatenate(rows + 1), 16),
-        "name": window.labels(rows), "kind": pa.array(kind[rows]), "startTimeUnixNano": start, "endTimeUnixNano": end,
-    }  # fmt: skip
+        "traceId": pa.repeat(request, len(rows)),
+        "spanId": _ids(concatenate(rows + 1), 16),
+        "name": window.labels(rows),
+        "kind": pa.array(kind[rows]),
+        "startTimeUnixNano": start,
+        "endTimeUnixNano": end,
+    }
     senders = concatenate(window.sends + 1)
     links = _links(len(rows), pa.array(place[window.receives]), pa.repeat(request, len(senders)), senders)
     attributes = {"tracekit.event": window.events(rows)} | {

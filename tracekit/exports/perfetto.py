@@ -105,6 +105,9 @@ class _Writer:
 
 
 EXPORT = diagram(
-    "perfetto", "Chrome's and Perfetto's JSON: a track per process, an arrow per message", (".perfetto.json",), draw,
+    "perfetto",
+    "Chrome's and Perfetto's JSON: a track per process, an arrow per message",
+    (".perfetto.json",),
+    draw,
     "open {} at https://ui.perfetto.dev",
-)  # fmt: skip
+)

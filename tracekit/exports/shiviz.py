@@ -40,15 +40,19 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     for name in trace.processes:
         if not NAME.fullmatch(name):
             raise TracekitError(
-                "TK112", "ShiViz cannot read the name of a process", at=repr(name),
+                "TK112",
+                "ShiViz cannot read the name of a process",
+                at=repr(name),
                 want="a name without spaces or braces",
-            )  # fmt: skip
+            )
     order = Execution(trace).happens_before
     if len(order.unordered):
         raise TracekitError(
-            "TK113", "the recorded order has a cycle, which vector clocks cannot represent",
-            at=trace.event(int(order.unordered[0])), found=f"{len(order.unordered):,} events on a cycle or after one",
-        )  # fmt: skip
+            "TK113",
+            "the recorded order has a cycle, which vector clocks cannot represent",
+            at=trace.event(int(order.unordered[0])),
+            found=f"{len(order.unordered):,} events on a cycle or after one",
+        )
     program = Execution(trace).program_order
     rows = np.sort(np.flatnonzero(trace.kind != Kind.FAULT))
     rows = rows[order_by(trace.process[rows], program.index[rows])]

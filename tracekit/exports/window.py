@@ -61,9 +61,13 @@ class Window:
         """Returns error TK241, which suggests a smaller window."""
         example = shell.quoted(self.trace.event(int(self.rows[len(self.rows) // 2])))
         return TracekitError(
-            "TK241", summary, at=self.trace.path, found=found, want=f"at most {most:,}",
+            "TK241",
+            summary,
+            at=self.trace.path,
+            found=found,
+            want=f"at most {most:,}",
             help=f"choose a smaller window: --around {example}, or --where '1 <= time < 1.1'",
-        )  # fmt: skip
+        )
 
     def times(self) -> Rows:
         """Returns a time in ns for each event of the run. All differ, because viewers order events by time alone."""

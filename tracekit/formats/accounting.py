@@ -300,9 +300,15 @@ class Ledger(Rejects):
                 relabelled[group.lines[self.status[group.lines] == UNEXPLAINED]] = HARMLESS
         status = self.status if self.excerpt.is_whole else self.status[self._are_new(np.arange(len(self.status)))]
         account = Account(
-            self.source, self.reader, self.unit, len(status), int((status == USED).sum()),
-            int((status == PASSED_OVER).sum()), self._shapes(groups, clues, trace), tuple(self.notes),
-        )  # fmt: skip
+            self.source,
+            self.reader,
+            self.unit,
+            len(status),
+            int((status == USED).sum()),
+            int((status == PASSED_OVER).sum()),
+            self._shapes(groups, clues, trace),
+            tuple(self.notes),
+        )
         return account, lost + self._set_aside(relabelled)
 
     def _find_losses(self) -> tuple[Int64, SetAsides]:
@@ -326,9 +332,11 @@ class Ledger(Rejects):
 
     def _mark_skipped(self) -> None:
         statuses = {
-            SkipKind.IGNORED: PASSED_OVER, SkipKind.OTHER_OUTPUT: UNEXPLAINED, SkipKind.TORN: TORN,
+            SkipKind.IGNORED: PASSED_OVER,
+            SkipKind.OTHER_OUTPUT: UNEXPLAINED,
+            SkipKind.TORN: TORN,
             SkipKind.UNREADABLE: UNREADABLE,
-        }  # fmt: skip
+        }
         by_reason: dict[str, list[int]] = {}
         for skipped in self.skipped:
             if skipped.field is None:

@@ -48,14 +48,21 @@ EXAMPLE = (
 )
 TAG = re.compile(rb'"tag": ?"(?:raft_trace|tla)"')
 ROLES = {
-    "none": "follower", "follower": "follower", "prevotecandidate": "pre-candidate", "candidate": "candidate",
+    "none": "follower",
+    "follower": "follower",
+    "prevotecandidate": "pre-candidate",
+    "candidate": "candidate",
     "leader": "leader",
-}  # fmt: skip
+}
 NAMES = {
-    "become_follower": "raft.become_follower", "become_pre_vote_candidate": "raft.become_pre_candidate",
-    "become_candidate": "raft.become_candidate", "become_leader": "raft.become_leader", "replicate": "raft.propose",
-    "commit": "raft.commit", "bootstrap": "raft.commit",
-}  # fmt: skip
+    "become_follower": "raft.become_follower",
+    "become_pre_vote_candidate": "raft.become_pre_candidate",
+    "become_candidate": "raft.become_candidate",
+    "become_leader": "raft.become_leader",
+    "replicate": "raft.propose",
+    "commit": "raft.commit",
+    "bootstrap": "raft.commit",
+}
 APPEND = "raft.append_entries"
 ACK = "raft.append_entries_response"
 REQUEST = "raft.request_vote"
@@ -77,15 +84,19 @@ NEED_ELECTIONS = ("raft.leader-quorum", "raft.one-vote-per-term", "raft.vote-up-
 """A service's first leader is appointed, so a whole run may have no election."""
 INFERRED = (
     Guess(
-        Assumed.READER, "messages are matched by content, and identical ones arrive in the order sent",
-        "assuming that none is duplicated", "",
+        Assumed.READER,
+        "messages are matched by content, and identical ones arrive in the order sent",
+        "assuming that none is duplicated",
+        "",
     ),
     "the terms of log entries are reconstructed from log lengths and messages, and their commands are not recorded",
-)  # fmt: skip
+)
 VOTES_INFERRED = Guess(
-    Assumed.READER, "a vote that a candidate received was sent when the voter first got its request",
-    "voters do not log their votes", "",
-)  # fmt: skip
+    Assumed.READER,
+    "a vote that a candidate received was sent when the voter first got its request",
+    "voters do not log their votes",
+    "",
+)
 
 
 class Message(NamedTuple):
@@ -221,9 +232,18 @@ def _event(msg: Any, source: str, line: int, after_gap: bool) -> Event:
     elif packet and function.startswith("recv_"):
         message = _message(packet, _name(msg.get("from_node_id", msg.get("from"))), node)
     return Event(
-        source, line, function, node, None if role is None else ROLES[role.lower()], natural(state["current_view"]),
-        natural(state["last_idx"]), commit, configurations, message, after_gap,
-    )  # fmt: skip
+        source,
+        line,
+        function,
+        node,
+        None if role is None else ROLES[role.lower()],
+        natural(state["current_view"]),
+        natural(state["last_idx"]),
+        commit,
+        configurations,
+        message,
+        after_gap,
+    )
 
 
 def _name(node: Any) -> str:
@@ -240,10 +260,16 @@ def _message(packet: Any, sender: str, receiver: str) -> Message | None:
     if name == APPEND:
         previous = natural(packet["prev_idx"])
         return Message(
-            name, sender, receiver, term, previous, natural(packet["prev_term"]),
-            max(natural(packet["idx"]) - previous, 0), natural(packet["leader_commit_idx"]),
+            name,
+            sender,
+            receiver,
+            term,
+            previous,
+            natural(packet["prev_term"]),
+            max(natural(packet["idx"]) - previous, 0),
+            natural(packet["leader_commit_idx"]),
             entry_term=natural(packet["term_of_idx"]),
-        )  # fmt: skip
+        )
     if name == ACK:
         reject = packet["success"] not in (0, "OK")  # in a rejection, `term` may be that of an entry
         return Message(name, sender, receiver, None if reject else term, natural(packet["last_log_idx"]), reject=reject)
@@ -296,11 +322,18 @@ class _Node:
         if event.role is None and self.last and self.last.term == event.term:
             event = event._replace(role=self.last.role)
         row = {
-            "process": event.node, "kind": "internal", "name": NAMES.get(event.function, "raft.state"),
-            "line": event.line, "raft.role": event.role, "raft.term": event.term, "raft.commit": event.commit,
-            "raft.last_index": event.length, "raft.vote": event.node if event.role == "candidate" else None,
-            **self._log_change(event), **self._voters(event),
-        }  # fmt: skip
+            "process": event.node,
+            "kind": "internal",
+            "name": NAMES.get(event.function, "raft.state"),
+            "line": event.line,
+            "raft.role": event.role,
+            "raft.term": event.term,
+            "raft.commit": event.commit,
+            "raft.last_index": event.length,
+            "raft.vote": event.node if event.role == "candidate" else None,
+            **self._log_change(event),
+            **self._voters(event),
+        }
         if message := event.message:
             sends = message.sender == event.node
             self.seen[message] += 1

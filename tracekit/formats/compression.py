@@ -93,10 +93,13 @@ class Expansion:
                 self._short_lines += _count_short_lines(data[start : start + BLOCK])
             if self._short_lines > limit:
                 raise TracekitError(
-                    "TK117", "the file expands to too many nearly empty lines for a log", at=self.at,
+                    "TK117",
+                    "the file expands to too many nearly empty lines for a log",
+                    at=self.at,
                     found=f"{self.compressed:,} bytes that expand to more than {limit:,} such lines",
-                    want=f"at most {MAX_SHORT_RATIO} for each byte of the file", help=UNPACK,
-                )  # fmt: skip
+                    want=f"at most {MAX_SHORT_RATIO} for each byte of the file",
+                    help=UNPACK,
+                )
 
 
 def _count_short_lines(block: bytes) -> int:
@@ -109,11 +112,13 @@ def limit_expansion(size: int, compressed: int, at: str) -> None:
     """Raises TracekitError TK117 if contents are too large for the compressed file or archive that holds them."""
     if size > (limit := max(SMALL, MAX_RATIO * compressed)):
         raise TracekitError(
-            "TK117", "the file's compression ratio is too high for a log", at=at,
+            "TK117",
+            "the file's compression ratio is too high for a log",
+            at=at,
             found=f"{compressed:,} bytes that expand to more than {limit / 1e6:,.0f} MB",
             want=f"at most {MAX_RATIO:,} times the size of the file",
             help=UNPACK,
-        )  # fmt: skip
+        )
 
 
 def limit_in_memory(size: int, at: str) -> None:

@@ -95,6 +95,10 @@ class Excerpt:
 def not_in_pieces(at: str, what: str, step: str = "") -> TracekitError:
     """Returns error TK114 for a log that can only be read as a whole. step: another way out."""
     return TracekitError(
-        "TK114", "this log cannot be read in pieces", at=at, found=what, kind=ErrorKind.NOT_IN_PIECES,
+        "TK114",
+        "this log cannot be read in pieces",
+        at=at,
+        found=what,
+        kind=ErrorKind.NOT_IN_PIECES,
         help=f"{step or 'convert it to Parquet on a machine with enough memory'}, or {READ_WHOLE}",
-    )  # fmt: skip
+    )

@@ -99,9 +99,12 @@ def compile_expression(text: str, wanted: Collection[str], at: str, *, unnamed: 
     lacking = [name for name in wanted if name not in groups]
     if lacking:
         raise TracekitError(
-            "TK203", "the regular expression lacks a named group", at=at, found=text[:200],
+            "TK203",
+            "the regular expression lacks a named group",
+            at=at,
+            found=text[:200],
             want=", ".join(f"(?<{name}>...)" for name in lacking),
-        )  # fmt: skip
+        )
     return expression
 
 

@@ -279,11 +279,14 @@ def fields_with_signs() -> list[str]:
 def _signs() -> list[Sign]:
     return [
         Sign(
-            tuple(sign["fields"].split()), _any_of(sign["says"]), _any_of(sign["also"]) if "also" in sign else None,
-            _any_of(sign["unless"]) if "unless" in sign else None, sign.get("if_recorded", False),
+            tuple(sign["fields"].split()),
+            _any_of(sign["says"]),
+            _any_of(sign["also"]) if "also" in sign else None,
+            _any_of(sign["unless"]) if "unless" in sign else None,
+            sign.get("if_recorded", False),
         )
         for sign in WORDS["signs"]
-    ]  # fmt: skip
+    ]
 
 
 @cache

@@ -63,9 +63,13 @@ def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: s
     """
     if len(expression.groups) > MAX_GROUPS:
         raise TracekitError(
-            "TK203", "the regular expression has too many named groups", at=at, found=f"{len(expression.groups)}",
-            want=f"at most {MAX_GROUPS}", help="use (?:...) for groups that need no name",
-        )  # fmt: skip
+            "TK203",
+            "the regular expression has too many named groups",
+            at=at,
+            found=f"{len(expression.groups)}",
+            want=f"at most {MAX_GROUPS}",
+            help="use (?:...) for groups that need no name",
+        )
     if end - begin >= KERNEL_FROM and expression.local and (matches := _search_by_kernel(expression, data, begin, end)):
         return matches
     cuts = [begin, *range(begin + PIECE, end - 2 * OVERLAP, PIECE), end]
@@ -173,9 +177,10 @@ def skip_unmatched_lines(
     rest = np.array([k for k in rest.tolist() if data[starts[k] : ends[k]].strip()], np.int64)
     lines = np.searchsorted(feeds, starts[rest]) + 1
     rejects.add_many(
-        lines.tolist(), reason,
+        lines.tolist(),
+        reason,
         lambda k: data[starts[rest[k]] : ends[rest[k]]].decode("utf-8", "replace"),
-    )  # fmt: skip
+    )
 
 
 def texts_at(data: bytes | memoryview, spans: Int64) -> Column:

@@ -106,9 +106,12 @@ def read(path: Path) -> list[Trace]:
         expression, stretches, inferred = Task(lambda: _search(path, data)).result(allowed)
     except TimeoutError:
         raise TracekitError(
-            "TK203", f"the regular expression timed out after {allowed:.0f} s", at=str(path),
-            found=first_line(data), help=r"keep each match within its line by using .* instead of (.|\s)* or [\s\S]*",
-        ) from None  # fmt: skip
+            "TK203",
+            f"the regular expression timed out after {allowed:.0f} s",
+            at=str(path),
+            found=first_line(data),
+            help=r"keep each match within its line by using .* instead of (.|\s)* or [\s\S]*",
+        ) from None
     feeds = offsets_of(b"\n", data)
     traces = []
     for number, (begin, end, label, matches) in enumerate(stretches, 1):
@@ -238,15 +241,22 @@ def _trace(
         else:
             columns[f"shiviz.{key}" if key in FIELD else key] = column.take(rows)
     columns |= {
-        "process": ordered.process, "seq": ordered.seq,
-        "kind": constant("internal", len(rows)), "source": constant(path.name, len(rows)), "line": Column(lines[rows]),
-    }  # fmt: skip
+        "process": ordered.process,
+        "seq": ordered.seq,
+        "kind": constant("internal", len(rows)),
+        "source": constant(path.name, len(rows)),
+        "line": Column(lines[rows]),
+    }
     if ordered.processes:
         columns["vclock"] = ordered.vclock
     return assemble(
-        columns, at=name, path=name, processes=ordered.processes, run=run,
+        columns,
+        at=name,
+        path=name,
+        processes=ordered.processes,
+        run=run,
         inferred=(*inferred, *ordered.inferred),
-    )  # fmt: skip
+    )
 
 
 def _validate_events(hosts: Column, clocks: Clocks, lines: Int64, text: Callable[[int], str], rejects: Rejects) -> Bool:

@@ -74,9 +74,12 @@ def limit_lines(stream: IO[bytes], path: Path) -> None:
         length += len(block) if end < 0 else end
         if length > MAX_LINE:
             raise TracekitError(
-                "TK117", "the line is too long", at=f"{path}, line {line}", want=f"at most {MAX_LINE:,} bytes",
+                "TK117",
+                "the line is too long",
+                at=f"{path}, line {line}",
+                want=f"at most {MAX_LINE:,} bytes",
                 help="write one event on each line, and record a hash in place of a huge value",
-            )  # fmt: skip
+            )
         if end >= 0:
             line = line + block.count(b"\n")
             length = len(block) - block.rfind(b"\n") - 1

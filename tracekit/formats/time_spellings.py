@@ -11,25 +11,38 @@ from tracekit.formats.times import nanoseconds
 from tracekit.formats.values import Values
 
 TIMES = (
-    *((rf"{date}\d\d?:\d\d:\d\d{digits} [AP]M", f"{day}%I:%M:%S{fraction} %p")
-      for date, day in ((r"\d{4}-\d\d-\d\d ", "%Y-%m-%d "), ("", ""))
-      for digits, fraction in ((r"\.\d+", ".%f"), ("", ""))),
-    (r"\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z| UTC| ?[+-]\d\d(?::?\d\d)?(?: [A-Z]{2,3}T| UTC)?)?",
-     "iso"),
+    *(
+        (rf"{date}\d\d?:\d\d:\d\d{digits} [AP]M", f"{day}%I:%M:%S{fraction} %p")
+        for date, day in ((r"\d{4}-\d\d-\d\d ", "%Y-%m-%d "), ("", ""))
+        for digits, fraction in ((r"\.\d+", ".%f"), ("", ""))
+    ),
+    (
+        r"\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z| UTC| ?[+-]\d\d(?::?\d\d)?(?: [A-Z]{2,3}T| UTC)?)?",
+        "iso",
+    ),
     (r"\d\d/[A-Z][a-z]{2}/\d{4}:\d\d:\d\d:\d\d [+-]\d{4}", "%d/%b/%Y:%H:%M:%S %z"),
-    *((rf"\d\d?{look}\d{{4}} \d\d?:\d\d:\d\d{digits}", f"{day}%Y %H:%M:%S{fraction}")
-      for look, day in ((r"\.\d\d?\.", "%d.%m."), (r"-\d\d-", "%d-%m-"), (r"/\d\d?/", "%m/%d/"), (r"/\d\d?/", "%d/%m/"),
-                        (" [A-Z][a-z]{2} ", "%d %b "))
-      for digits, fraction in ((r"\.\d+", ".%f"), (r",\d+", ",%f"), ("", ""))),
+    *(
+        (rf"\d\d?{look}\d{{4}} \d\d?:\d\d:\d\d{digits}", f"{day}%Y %H:%M:%S{fraction}")
+        for look, day in (
+            (r"\.\d\d?\.", "%d.%m."),
+            (r"-\d\d-", "%d-%m-"),
+            (r"/\d\d?/", "%m/%d/"),
+            (r"/\d\d?/", "%d/%m/"),
+            (" [A-Z][a-z]{2} ", "%d %b "),
+        )
+        for digits, fraction in ((r"\.\d+", ".%f"), (r",\d+", ",%f"), ("", ""))
+    ),
     (r"[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d\.\d+", "%b %d %H:%M:%S.%f"),
     (r"[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d", "%b %d %H:%M:%S"),
     (r"\d{4} \d\d:\d\d:\d\d\.\d+", "%m%d %H:%M:%S.%f"),
     (r"\d\d:\d\d:\d\d\.\d+", "%H:%M:%S.%f"),
     (r"\d\d:\d\d:\d\d,\d+", "%H:%M:%S,%f"),
     (r"\d\d:\d\d:\d\d", "%H:%M:%S"),
-    (r"1[2-9]\d{8}(?:\.\d+)?", "s"), (r"1[2-9]\d{11}(?:\.\d+)?", "ms"),  # since 1970, for the years 2008 to 2033
-    (r"1[2-9]\d{14}", "us"), (r"1[2-9]\d{17}", "ns"),
-)  # fmt: skip
+    (r"1[2-9]\d{8}(?:\.\d+)?", "s"),
+    (r"1[2-9]\d{11}(?:\.\d+)?", "ms"),  # since 1970, for the years 2008 to 2033
+    (r"1[2-9]\d{14}", "us"),
+    (r"1[2-9]\d{17}", "ns"),
+)
 """The formats of times, each with the `unit` that a mapping uses for it."""
 
 

@@ -109,17 +109,25 @@ def _trace(path: Path, events: list[dict[str, Any]], lines: list[int], run: Run)
     messages: list[dict[str, Any]] = [p["msg"] if isinstance(p.get("msg"), dict) else {} for p in packets]
     names = [m.get("type") if k != "internal" else e["event"] for m, k, e in zip(messages, kinds, events, strict=True)]
     columns: dict[str, AnyColumn] = {
-        "process": ordered.process, "seq": ordered.seq, "vclock": ordered.vclock, "kind": from_values(kinds),
+        "process": ordered.process,
+        "seq": ordered.seq,
+        "vclock": ordered.vclock,
+        "kind": from_values(kinds),
         "name": _texts(names),
         "peer": _texts([None if end is None else packet.get(end) for end, packet in zip(ends, packets, strict=True)]),
-        "source": constant(path.name, len(events)), "line": Column(np.array(lines, np.int64)),
-    }  # fmt: skip
+        "source": constant(path.name, len(events)),
+        "line": Column(np.array(lines, np.int64)),
+    }
     for field in sorted({name for message in messages for name in message} - {"type"}):
         columns[f"msg.{field}"] = _scalars([message.get(field) for message in messages])
     return assemble(
-        columns, at=str(path), path=str(path), processes=ordered.processes, run=run,
+        columns,
+        at=str(path),
+        path=str(path),
+        processes=ordered.processes,
+        run=run,
         inferred=ordered.inferred,
-    )  # fmt: skip
+    )
 
 
 def _clocks(packets: list[dict[str, Any]]) -> Clocks:

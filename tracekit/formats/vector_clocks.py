@@ -186,9 +186,13 @@ def order_by_clocks(hosts: Column, clocks: Clocks, processes: Sequence[str] = ()
     mine = np.flatnonzero(component == np.repeat(process, clocks.lengths))
     own[clocks.row[mine]] = clocks.value[mine]
     return Ordered(
-        names, Column(process, None, pa.array(names, pa.string())), Column(_sequence_numbers(process, own)),
-        _to_lists(clocks, component), own, (*_describe_convention(names, process, own),),
-    )  # fmt: skip
+        names,
+        Column(process, None, pa.array(names, pa.string())),
+        Column(_sequence_numbers(process, own)),
+        _to_lists(clocks, component),
+        own,
+        (*_describe_convention(names, process, own),),
+    )
 
 
 def _in_order_of_appearance(hosts: Column) -> list[str]:

@@ -136,11 +136,11 @@ def _times(starts: Values, ends: Values) -> tuple[Int64, Int64, Bool]:
         times = _nanoseconds(np.concatenate([first, last]), counted=first.dtype.kind in "iu")
     except (pa.ArrowException, TypeError, OverflowError):
         raise TracekitError(
-            "TK321", "start and end are not times of the same type", found=(
-                f"{starts[0]!r} and {ends[0]!r} in operation 0"
-            ),
+            "TK321",
+            "start and end are not times of the same type",
+            found=(f"{starts[0]!r} and {ends[0]!r} in operation 0"),
             want="integers (nanoseconds), floats (seconds) or datetimes, in all operations",
-        ) from None  # fmt: skip
+        ) from None
     begun = times[: len(first)]
     over = times[: len(first)].copy()
     over[ended] = times[len(first) :]

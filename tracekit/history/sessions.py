@@ -131,10 +131,17 @@ def sessions_of(
     is_open = write & ~answered[entry]
     left_out = is_open & ~_looked_for(key, value, write) if is_open.any() else is_open
     # An open compare-and-set whose value was read has happened, but what it found is unknown.
-    unclear = unique(np.concatenate([
-        np.flatnonzero(operations.doubtful), actions.malformed, actions.lost, a.operation[a.effect == COMPUTED],
-        order[is_open & ~left_out & guarded[entry]],
-    ]))  # fmt: skip
+    unclear = unique(
+        np.concatenate(
+            [
+                np.flatnonzero(operations.doubtful),
+                actions.malformed,
+                actions.lost,
+                a.operation[a.effect == COMPUTED],
+                order[is_open & ~left_out & guarded[entry]],
+            ]
+        )
+    )
     unclear_keys = np.zeros(len(names), np.bool_)
     unclear_keys[key_of[unclear]] = True
     if None in names and unclear_keys[names.index(None)]:

@@ -135,14 +135,20 @@ def _beside(log: Trace, times: tuple[int, int], period: int, fixed: Trace, targe
         moves[hours] = f"it is almost exactly {count(abs(hours) // HOUR, 'hour')} apart from {other}", 'zone = "+HH:MM"'
     guesses = [
         Guess(
-            Assumed.READER, f"{name} and {other} use the same {'time zone' if ns == hours else 'day'}", "assumed",
+            Assumed.READER,
+            f"{name} and {other} use the same {'time zone' if ns == hours else 'day'}",
+            "assumed",
             f"write {line} in their mapping",
-            [Alternative(
-                f"the times of {name} are {count(abs(ns) // HOUR, 'hour')} {'behind' if ns > 0 else 'ahead'}", evidence,
-                f"give each log a mapping with its own {line}", partial(_shifted, log, ns),
-            )],
+            [
+                Alternative(
+                    f"the times of {name} are {count(abs(ns) // HOUR, 'hour')} {'behind' if ns > 0 else 'ahead'}",
+                    evidence,
+                    f"give each log a mapping with its own {line}",
+                    partial(_shifted, log, ns),
+                )
+            ],
             mapping=name,
         )
         for ns, (evidence, line) in moves.items()
-    ]  # fmt: skip
+    ]
     return replace(log, inferred=(*log.inferred, *guesses)) if guesses else log

@@ -144,9 +144,12 @@ def _read_archive(path: Path, is_tar: bool) -> dict[tuple[str, ...], bytes]:
         ) from None
     except RuntimeError as error:  # a password, or a rare method of compression
         raise TracekitError(
-            "TK202", "cannot open the archive", at=str(path), found=str(error).rpartition("> ")[2],
+            "TK202",
+            "cannot open the archive",
+            at=str(path),
+            found=str(error).rpartition("> ")[2],
             help="unpack it, and name the folder",
-        ) from None  # fmt: skip
+        ) from None
     _limit_inner_expansion(files.values(), compressed, str(path))
     return files
 

@@ -61,9 +61,10 @@ def distinct_names(logs: Mapping[Path, Trace], *, join: bool) -> dict[Path, str]
         if _are_processes([logs[file] for file in files], are_alone=are_alone, join=join):
             prefixes = _folder_names([file.parent for file in files], join=join)
             names |= {
-                file: f"{prefixes[file.parent]}/{name}" for file, name in names.items()
+                file: f"{prefixes[file.parent]}/{name}"
+                for file, name in names.items()
                 if file.parent in prefixes and name == names[files[0]]
-            }  # fmt: skip
+            }
     return {file: name for file, name in names.items() if name != stem(file)}
 
 

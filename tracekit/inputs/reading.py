@@ -200,10 +200,12 @@ def read_with_best_format(file: Path, formats: Sequence[str], progress: Progress
         return best, readings[best]
     errors = (error for error in outcomes if isinstance(error, TracekitError))
     raise TracekitError(
-        "TK201", "the file is not in any of the formats given with --from", at=str(file),
+        "TK201",
+        "the file is not in any of the formats given with --from",
+        at=str(file),
         found="\n".join(f"{name}: {error.summary}" for name, error in zip(formats, errors, strict=True)),
         help="give --from once for each kind of file",
-    )  # fmt: skip
+    )
 
 
 def _rank(traces: Sequence[Trace]) -> tuple[bool, int, int]:
@@ -223,9 +225,12 @@ def _only_recording(folder: Path) -> Path:
     recording = stored_history(folder) or (inside[0] if len(inside) == 1 else None)
     if recording is None:
         raise TracekitError(
-            "TK101", "this folder contains no history", at=str(folder), want=", ".join(STORED),
+            "TK101",
+            "this folder contains no history",
+            at=str(folder),
+            want=", ".join(STORED),
             help="name the files: tracekit analyze FILE...",
-        )  # fmt: skip
+        )
     return recording
 
 

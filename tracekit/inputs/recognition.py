@@ -54,9 +54,12 @@ def recognise(path: Path, head: bytes) -> Format | None:
         fitting = _scattered_in(path)
         if not fitting and len(head) > MAX_FIRST_LINE and not head.endswith(b"\n"):
             raise TracekitError(
-                "TK117", "the first line is too long to detect the format", at=f"{path}, line 1",
-                want=f"at most {MAX_FIRST_LINE >> 20} MiB", help="name the format or a mapping with --from",
-            )  # fmt: skip
+                "TK117",
+                "the first line is too long to detect the format",
+                at=f"{path}, line 1",
+                want=f"at most {MAX_FIRST_LINE >> 20} MiB",
+                help="name the format or a mapping with --from",
+            )
     fitting = [f for f in fitting if not any(other.refines == f.name for other in fitting)]
     fitting = [f for f in fitting if not f.fallback] or fitting
     if b"tracekit." in head:  # the metadata of a converted file quotes lines of its source
@@ -88,9 +91,11 @@ def late_start(path: Path) -> TracekitError | None:
     except TracekitError as error:
         return error if error.code == "TK117" else None
     return TracekitError(
-        "TK117", f"the first event of the log comes after more than {MAX_SET_UP >> 20} MiB of other output",
-        at=str(path), help=f"name its format: --from {fitting[0].name}",
-    )  # fmt: skip
+        "TK117",
+        f"the first event of the log comes after more than {MAX_SET_UP >> 20} MiB of other output",
+        at=str(path),
+        help=f"name its format: --from {fitting[0].name}",
+    )
 
 
 def _scattered_in(path: Path, limit: int = MAX_SET_UP) -> list[Format]:
@@ -123,6 +128,9 @@ def unknown_format(path: Path, head: bytes) -> TracekitError:
         return TracekitError("TK201", "the file is empty", at=str(path), want="a trace", kind=ErrorKind.EMPTY_FILE)
     refuse_known_binary(path, head)
     return TracekitError(
-        "TK201", "unknown file format", at=f"{path}, line 1:  {first_line(head)}", kind=ErrorKind.UNKNOWN_FORMAT,
+        "TK201",
+        "unknown file format",
+        at=f"{path}, line 1:  {first_line(head)}",
+        kind=ErrorKind.UNKNOWN_FORMAT,
         help="tracekit list formats shows the known formats, and tracekit explain lines shows how to read others",
-    )  # fmt: skip
+    )

@@ -152,9 +152,11 @@ class JoinedPath(MemoryPath):
         texts = [text + b"\n" if text and not text.endswith(b"\n") else text for text in texts]
         sizes = [text.count(b"\n") for text in texts]
         origin = Origin(
-            f"{self.live.name} ({count(len(files), 'file')})", _names_of(files),
-            np.repeat(np.arange(len(files)), sizes), np.concatenate([np.arange(1, size + 1) for size in sizes]),
-        )  # fmt: skip
+            f"{self.live.name} ({count(len(files), 'file')})",
+            _names_of(files),
+            np.repeat(np.arange(len(files)), sizes),
+            np.concatenate([np.arange(1, size + 1) for size in sizes]),
+        )
         return MemoryPath.of_file(self.live, b"".join(texts), origin)
 
 

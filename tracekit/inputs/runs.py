@@ -157,13 +157,19 @@ def read_run(
         return next(iter(inputs.runs))
     if len(files.paths) == 1:
         raise TracekitError(
-            "TK206", "the file holds several runs", at=arguments[0], found=f"{len(inputs.runs)} runs",
+            "TK206",
+            "the file holds several runs",
+            at=arguments[0],
+            found=f"{len(inputs.runs)} runs",
             help="tracekit analyze checks each of them; in Python, tracekit.read_traces returns them all",
-        )  # fmt: skip
+        )
     raise TracekitError(
-        "TK206", "the files seem to be several runs", at=arguments[0], found=f"{len(inputs.runs)} runs",
+        "TK206",
+        "the files seem to be several runs",
+        at=arguments[0],
+        found=f"{len(inputs.runs)} runs",
         help="give one run at a time; if these files are the logs of one run, name each of them",
-    )  # fmt: skip
+    )
 
 
 def unjoined_logs(runs: Origins, config: Config) -> list[str]:

@@ -44,6 +44,12 @@ def samples() -> list[dict[str, Any]]:
     import tomllib
 
     manifest = tomllib.loads((shipped("sample_traces") / "MANIFEST.toml").read_text("utf-8"))
-    return [{"name": entry["path"].removesuffix(".parquet"), "summary": entry["about"], **entry,
-             "group": next(title for title, starts in GROUPS.items() if entry["path"].startswith(starts))}
-            for entry in manifest["sample"]]  # fmt: skip
+    return [
+        {
+            "name": entry["path"].removesuffix(".parquet"),
+            "summary": entry["about"],
+            **entry,
+            "group": next(title for title, starts in GROUPS.items() if entry["path"].startswith(starts)),
+        }
+        for entry in manifest["sample"]
+    ]

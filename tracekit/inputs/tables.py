@@ -188,9 +188,10 @@ def without_false_order(trace: Trace, file: Path) -> Trace:
     is_split = len(unique(trace.process.astype(np.int64) * len(origin.names) + folder)) > len(unique(trace.process))
     if is_split and not origin.note:
         other = Alternative(
-            "they happened in a different order", "the rows of one process are in several partitions",
+            "they happened in a different order",
+            "the rows of one process are in several partitions",
             "add a `seq` or `time_ns` column to the table",
-        )  # fmt: skip
+        )
         guess = Guess(Assumed.READER, "the rows are in the order of the folders", "assumed", other.declare, [other])
         trace = replace(trace, inferred=(*trace.inferred, guess))
     return in_every_reading(without_line_order, trace)

@@ -91,12 +91,17 @@ class Survey:
                 f"({hidden:,} more shapes; tracekit convert FILES --infer lists all of them)",
                 *map(self._option, rare),
             ]
-        return "\n".join([
-            "say what the lines that matter mean.",
-            "Copy their options, name the values, and choose a verb, as in",
-            f"  {shell.quoted('--line', f'{EXAMPLE} => leader')}",
-            *options, "VERB is one of these:", indent(describe_verbs(), "  "), MANUAL,
-        ])  # fmt: skip
+        return "\n".join(
+            [
+                "say what the lines that matter mean.",
+                "Copy their options, name the values, and choose a verb, as in",
+                f"  {shell.quoted('--line', f'{EXAMPLE} => leader')}",
+                *options,
+                "VERB is one of these:",
+                indent(describe_verbs(), "  "),
+                MANUAL,
+            ]
+        )
 
     def _option(self, shape: LineShape) -> str:
         template = shape.template

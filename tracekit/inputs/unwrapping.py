@@ -83,9 +83,11 @@ class Unwrapped:
         self.source_codes = numbers_of(named.indices)
         if len(self.sources) > MAX_SOURCES:
             raise TracekitError(
-                "TK201", f"the file has lines from more than {MAX_SOURCES:,} containers or programs", at=str(path),
+                "TK201",
+                f"the file has lines from more than {MAX_SOURCES:,} containers or programs",
+                at=str(path),
                 help="keep only the lines from your system, for example with grep",
-            )  # fmt: skip
+            )
 
     def _remove(self, wrapper: Wrapper, lines: Lines) -> Lines:
         """Removes one wrapper, joins the lines that it has cut, and notes those that it has lost."""
@@ -137,10 +139,13 @@ class Unwrapped:
         texts = _with_times(lines) if with_times and self.adds_times else lines.texts
         path = self.path_of(sources)
         origin = Origin(
-            self.path.name if path == self.path else f"{path.name} in {self.path.name}", [self.path.name],
-            np.zeros(len(texts), np.int64), lines.numbers, f"removed from each line: {listed(self.removed)}",
+            self.path.name if path == self.path else f"{path.name} in {self.path.name}",
+            [self.path.name],
+            np.zeros(len(texts), np.int64),
+            lines.numbers,
+            f"removed from each line: {listed(self.removed)}",
             is_unwrapped=True,
-        )  # fmt: skip
+        )
         text = joined_lines(texts)
         is_unended = len(texts) > 0 and lines.is_unended[-1]
         return MemoryPath.of_file(path, text.removesuffix(b"\n") if is_unended else text, origin)

@@ -143,12 +143,13 @@ def _read_own_columns(columns: Mapping[str, Values], formats: Sequence[str]) -> 
     if formats:
         raise errors["table"]
     raise TracekitError(
-        "TK320", "the table has neither events nor operations",
+        "TK320",
+        "the table has neither events nor operations",
         found=f"columns {', '.join(table.column_names) or '(none)'}",
         want="events: process, kind, ... (tracekit explain trace-format)\n"
         "operations: client, f, key, value, start, end",
         help='rename its columns, or give a mapping: format="table.toml"',
-    )  # fmt: skip
+    )
 
 
 def _as_array(values: Values) -> pa.Array:

@@ -135,9 +135,22 @@ def is_atomic(
             while taken == 0 and i < high and done[by_done[i]] >= start[tails[0] - 1]:
                 if not gone_write[by_done[i]]:
                     taken, more = epoch(
-                        by_done[i], k, start, done, read_start, source, of_first, of, low, read_first[key],
-                        gone_write, gone_read, trail_write, trail_read, tails,
-                    )  # fmt: skip
+                        by_done[i],
+                        k,
+                        start,
+                        done,
+                        read_start,
+                        source,
+                        of_first,
+                        of,
+                        low,
+                        read_first[key],
+                        gone_write,
+                        gone_read,
+                        trail_write,
+                        trail_read,
+                        tails,
+                    )
                     steps += more
                 i += 1
                 steps += 1

@@ -48,9 +48,15 @@ VISITED = 3
 
 @kernel
 def timed(
-    rows: Int64, process: Int32, seq: Int64, kind: Int8, present: Bool,
-    before_out: Int64, missed_out: Int64, restarted_out: Bool,
-) -> None:  # fmt: skip
+    rows: Int64,
+    process: Int32,
+    seq: Int64,
+    kind: Int8,
+    present: Bool,
+    before_out: Int64,
+    missed_out: Int64,
+    restarted_out: Bool,
+) -> None:
     """Finds what lies between each timestamp and its process's previous one. The outputs are those of `Timed`.
 
     rows: all rows in program order; empty to use file order.
@@ -88,9 +94,18 @@ def timed(
 
 @kernel
 def ticks(
-    kind: Int8, clock: Int64, present: Bool, before: Int64, missed: Int64, restarted: Bool, send_of: Int64,
-    start: int, end: int, tick: int, counts_out: Int64,
-) -> int:  # fmt: skip
+    kind: Int8,
+    clock: Int64,
+    present: Bool,
+    before: Int64,
+    missed: Int64,
+    restarted: Bool,
+    send_of: Int64,
+    start: int,
+    end: int,
+    tick: int,
+    counts_out: Int64,
+) -> int:
     """Counts the events that kept and that advanced their process's clock, in shape (3, 2) by `class_of`.
 
     An advance does not count if it spans a gap or a restart, or belongs to a receive that had to pass its send or whose
@@ -130,9 +145,17 @@ def class_of(kind: int) -> int:
 
 @kernel
 def lamport_errors(
-    kind: Int8, must: Bool, clock: Int64, present: Bool, before: Int64, restarted: Bool, send_of: Int64,
-    start: int, end: int, found_out: Int8,
-) -> None:  # fmt: skip
+    kind: Int8,
+    must: Bool,
+    clock: Int64,
+    present: Bool,
+    before: Int64,
+    restarted: Bool,
+    send_of: Int64,
+    start: int,
+    end: int,
+    found_out: Int8,
+) -> None:
     """Finds the error of each Lamport timestamp. must: for each kind, whether such an event must advance the clock."""
     for row in range(start, end):
         if not present[row]:

@@ -81,9 +81,17 @@ def pending_index(u: int, steps: Array) -> int:
 
 @kernel
 def take_reads(
-    starts: Array, nodes: Array, steps: Array, heads: Array, edges: Array, cursor: Array, current: Array,
-    pending: Array, order: Array, count: int,
-) -> int:  # fmt: skip
+    starts: Array,
+    nodes: Array,
+    steps: Array,
+    heads: Array,
+    edges: Array,
+    cursor: Array,
+    current: Array,
+    pending: Array,
+    order: Array,
+    count: int,
+) -> int:
     """Takes reads that fit until none is left. Returns the new length of the order."""
     k = len(cursor)
     quiet = 0
@@ -107,9 +115,17 @@ def take_reads(
 
 @kernel
 def next_write(
-    starts: Array, nodes: Array, steps: Array, heads: Array, edges: Array, cursor: Array, current: Array,
-    pending: Array, rank: Array, above: int,
-) -> int:  # fmt: skip
+    starts: Array,
+    nodes: Array,
+    steps: Array,
+    heads: Array,
+    edges: Array,
+    cursor: Array,
+    current: Array,
+    pending: Array,
+    rank: Array,
+    above: int,
+) -> int:
     """The enabled write with the least rank over `above` that overwrites nothing still awaited, or -1."""
     best = -1
     n = len(steps)
@@ -140,9 +156,16 @@ def put(
 
 @kernel
 def undo(
-    until: int, nodes: Array, steps: Array, cursor: Array, current: Array, pending: Array, hidden: Array, order: Array,
+    until: int,
+    nodes: Array,
+    steps: Array,
+    cursor: Array,
+    current: Array,
+    pending: Array,
+    hidden: Array,
+    order: Array,
     count: int,
-) -> None:  # fmt: skip
+) -> None:
     """Undoes all operations of the order after the first `until`."""
     while count > until:
         count -= 1

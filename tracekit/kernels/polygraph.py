@@ -95,9 +95,16 @@ def visit(node: int, via: int, parent: int, last: int, nodes: Int32, reached: In
 
 @kernel
 def closes_cycle(
-    edge: int, first: Int32, head: Int32, first_edge: Int32, by_tail: Int32, edges: Int32, nodes: Int32, reached: Int32,
+    edge: int,
+    first: Int32,
+    head: Int32,
+    first_edge: Int32,
+    by_tail: Int32,
+    edges: Int32,
+    nodes: Int32,
+    reached: Int32,
     counts: Int64,
-) -> bool:  # fmt: skip
+) -> bool:
     """Whether a backward edge's head reaches its tail. If not, all that it reaches before the tail has been marked.
 
     Known edges are exhausted before each commitment is followed, so that a cycle has few commitments.
@@ -179,9 +186,15 @@ def move_behind(edge: int, edges: Int32, nodes: Int32, order: Int64, moved_out: 
 
 @kernel
 def queue_broken(
-    moved: Int32, first_edge: Int32, by_tail: Int32, edges: Int32, nodes: Int32, queue: Int32, is_queued: Bool,
+    moved: Int32,
+    first_edge: Int32,
+    by_tail: Int32,
+    edges: Int32,
+    nodes: Int32,
+    queue: Int32,
+    is_queued: Bool,
     counts: Int64,
-) -> None:  # fmt: skip
+) -> None:
     """Queues the choices with an edge that points backward from a moved node."""
     for node in moved:
         for row in range(first_edge[node], first_edge[node + 1]):

@@ -133,9 +133,11 @@ class Blanks:
                 telling = [word for word in words if TROUBLE.search(word)] if part == "outcome" else words[1:]
                 if telling:
                     other = self.guesses.other(
-                        f"`{name}` is the {part}", f"`{name}` has values such as {listed(telling[:2])}",
-                        f"`{part}` in place of `{name}`", **self.guesses.with_options(name, target=part),
-                    )  # fmt: skip
+                        f"`{name}` is the {part}",
+                        f"`{name}` has values such as {listed(telling[:2])}",
+                        f"`{part}` in place of `{name}`",
+                        **self.guesses.with_options(name, target=part),
+                    )
                     self.guesses.add(default, "assumed", f"another name in place of `{name}`", other)
 
     def _unwritten(self, columns: Mapping[str, Values], target: str, writes: Bool) -> Bool:

@@ -42,8 +42,9 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
     mapping = guesses.mapping
     rows = events.rows
     columns: dict[str, AnyColumn] = {
-        "source": constant(path.name, len(rows)), "line": Column(reader.rejects.line_of(reader.table.lines[rows])),
-    }  # fmt: skip
+        "source": constant(path.name, len(rows)),
+        "line": Column(reader.rejects.line_of(reader.table.lines[rows])),
+    }
     if mapping.layout.kind == "spans":
         columns["source"] = _column("source", reader.table.column("span.source").take(rows), typed=True, appends=False)
     processes = mapping.processes
@@ -72,8 +73,14 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
     return spell_out_nil(trace) if reader.states_nil or has_values else trace
 
 
-_ARROW = {Type.TEXT: pa.string(), Type.INT: pa.int64(), Type.FLOAT: pa.float64(), Type.BOOL: pa.bool_(),
-          Type.VECTOR: pa.list_(pa.int64()), Type.TEXTS: pa.list_(pa.string())}  # fmt: skip
+_ARROW = {
+    Type.TEXT: pa.string(),
+    Type.INT: pa.int64(),
+    Type.FLOAT: pa.float64(),
+    Type.BOOL: pa.bool_(),
+    Type.VECTOR: pa.list_(pa.int64()),
+    Type.TEXTS: pa.list_(pa.string()),
+}
 
 
 def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyColumn:

@@ -87,10 +87,11 @@ class Events:
         columns = {}
         for target in dict.fromkeys([*self.columns, *others.columns]):
             parts = [
-                Values.absent(len(rows)) if target not in events.columns or not len(events.rows)
+                Values.absent(len(rows))
+                if target not in events.columns or not len(events.rows)
                 else events.columns[target].take(places).only(which)
                 for events, places, which in ((self, here, mine), (others, there, ~mine))
-            ]  # fmt: skip
+            ]
             columns[target] = parts[0].or_else(parts[1]).take(order)
         return Events(rows[order], columns, self.assumed + others.assumed, max(self.error_ns, others.error_ns))
 
@@ -154,9 +155,11 @@ def _one_after_another(
             *columns["process"].labels[:1],
         ]
         other = guesses.other(
-            "a process makes several calls at once", "nothing shows that a process is a single client",
-            "sequential = false", sequential=False,
-        )  # fmt: skip
+            "a process makes several calls at once",
+            "nothing shows that a process is a single client",
+            "sequential = false",
+            sequential=False,
+        )
         is_doubtful = mapping.drafted and not any(map(CLIENT.search, names)) and not THREAD.search(table.text(0))
         chosen = "a process's calls are sequential if they overlap only because their times are rounded"
         guesses.add(chosen, "assumed", "sequential = true", *([other] if is_doubtful else []))

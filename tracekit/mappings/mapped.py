@@ -83,9 +83,12 @@ def read_with(
             table = Servers(table, path, rejects, guesses).assign(mapped_columns)
         if not len(table) and set(map(skip_kind, rejects.counts)) == {SkipKind.IGNORED}:
             raise TracekitError(
-                "TK201", "the mapping ignores every line of the file", at=str(path), kind=ErrorKind.ALL_IGNORED,
+                "TK201",
+                "the mapping ignores every line of the file",
+                at=str(path),
+                kind=ErrorKind.ALL_IGNORED,
                 help="check the mapping's `ignore` and `only`",
-            )  # fmt: skip
+            )
         if mapping.drafted:
             require_events(path, mapping, table, plain)
             table = without_damaged(table, rejects, guesses.excerpt)
@@ -141,10 +144,11 @@ def _apply(path: Path, guesses: Guesses, table: Table, rejects: Ledger, headers:
     if mapping.operation and (not events or not mapping.operation[0].only or tables[-1]["f"].present.any()):
         events.append(
             only_calls(
-                tables[-1], table,
+                tables[-1],
+                table,
                 lambda columns, calls: operations_as_events(columns, reader.resolutions, calls, rejects, guesses),
             )
-        )  # fmt: skip
+        )
     every = keep_understood(reduce(Events.merge, events), table, mapping, rejects, mapped_columns)
     every = complete_channels(every, mapping)
     if mapping.tests:
@@ -190,17 +194,24 @@ def _require(path: Path, mapping: MappingFile, source: Source, table: Table, exc
             continue
         near = nearest(re.split(r"[.\[]", name)[0], table.names())
         raise TracekitError(
-            "TK204", f"the mapping takes `{source.target}` from a column that no row has",
+            "TK204",
+            f"the mapping takes `{source.target}` from a column that no row has",
             at=at(mapping.path, source.line, source.text),
-            found=f"{path.name} has {', '.join(table.names())}"[:400], want=name,
-            near=near[:1], help="if the column may be absent, add optional = true",
-        )  # fmt: skip
+            found=f"{path.name} has {', '.join(table.names())}"[:400],
+            want=name,
+            near=near[:1],
+            help="if the column may be absent, add optional = true",
+        )
 
 
 HINTS = {
-    "send": ("send", "sent", "_out"), "receive": ("recv", "receive", "deliver", "_in"), "ok": ("ok", "success"),
-    "invoke": ("invoke", "request"), "crash": ("crash",), "restart": ("restart",),
-}  # fmt: skip
+    "send": ("send", "sent", "_out"),
+    "receive": ("recv", "receive", "deliver", "_in"),
+    "ok": ("ok", "success"),
+    "invoke": ("invoke", "request"),
+    "crash": ("crash",),
+    "restart": ("restart",),
+}
 """Substrings that suggest a kind."""
 
 
@@ -211,11 +222,13 @@ def _no_kinds(path: Path, mapping: MappingFile, table: Table) -> TracekitError:
     held = count_values(table.column(name)) if name else Counter([str(source.constant)])
     shown = ", ".join(f"{value} {count:,}" for value, count in held.most_common(SHOWN))
     return TracekitError(
-        "TK204", f"the mapping takes `kind` from a {'column' if name else 'constant'} that holds no event kinds",
+        "TK204",
+        f"the mapping takes `kind` from a {'column' if name else 'constant'} that holds no event kinds",
         at=at(mapping.path, source.line, source.text),
-        found=f'{path.name}, "{name}" in {len(table):,} rows: {shown}; 0 rows fit', want=" ".join(KINDS),
+        found=f'{path.name}, "{name}" in {len(table):,} rows: {shown}; 0 rows fit',
+        want=" ".join(KINDS),
         help=_suggest_kind_column(table, name),
-    )  # fmt: skip
+    )
 
 
 def count_values(values: Values) -> Counter[str]:

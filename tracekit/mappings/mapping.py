@@ -44,9 +44,13 @@ MEANINGS = ("event", "one_recorder", "operation", "otherwise", "patterns", "run"
 LIBRARY = Path(__file__).parent / "library"
 UNSAVED = Path("the draft")
 """What messages call a mapping that ``--from infer`` drafted."""
-SPAN_OPERATION = {"process": "span.session", "start": "span.start", "end": "span.end",
-                  SPAN_ID: {"join": ["span.trace", "span.id"], "optional": True},
-                  "outcome": {"column": "span.status", "optional": True}}  # fmt: skip
+SPAN_OPERATION = {
+    "process": "span.session",
+    "start": "span.start",
+    "end": "span.end",
+    SPAN_ID: {"join": ["span.trace", "span.id"], "optional": True},
+    "outcome": {"column": "span.status", "optional": True},
+}
 """The defaults of [operation] for spans. An error does not prove that nothing happened, so its outcome is unknown."""
 ONE_CLIENT = (
     'Is each file one client with one call at a time? If so, write process = "@file". If not, give a `duration`.'
@@ -419,14 +423,26 @@ class _Parser:
             declared = replace(declared, claims=(*declared.claims, DEFAULTS))
         layout = replace(layout, logs_calls_first=not calls and all(map(_has_invocations, events)))
         return MappingFile(
-            self.path, replace(layout, keep_colours=self.keep_colours), events, calls,
-            declared, processes, bool(self.flag("one_recorder", raw)),
-            drafted=is_draft, other_readings=tuple(others), date=self.date(raw.get("date")),
-            zone=self.zone(raw.get("zone")), in_order=self.flag("in_order", raw),
-            sequential=self.flag("sequential", raw), harmless=harmless, unwrap=self.flag("unwrap", raw),
-            servers=self.servers(raw, layout), rivals=tuple(self.rivals(raw)), tests=bool(self.flag("tests", raw)),
+            self.path,
+            replace(layout, keep_colours=self.keep_colours),
+            events,
+            calls,
+            declared,
+            processes,
+            bool(self.flag("one_recorder", raw)),
+            drafted=is_draft,
+            other_readings=tuple(others),
+            date=self.date(raw.get("date")),
+            zone=self.zone(raw.get("zone")),
+            in_order=self.flag("in_order", raw),
+            sequential=self.flag("sequential", raw),
+            harmless=harmless,
+            unwrap=self.flag("unwrap", raw),
+            servers=self.servers(raw, layout),
+            rivals=tuple(self.rivals(raw)),
+            tests=bool(self.flag("tests", raw)),
             lines=self.meanings(described) if "lines" in raw else (),
-        )  # fmt: skip
+        )
 
     def table_of_lines(self, raw: Mapping[str, Any]) -> dict[str, Any]:
         """Returns [lines], or an empty table. It replaces the other ways of saying what a line means."""
@@ -550,10 +566,12 @@ class _Parser:
         for target in required:
             if target not in table:
                 raise TracekitError(
-                    "TK204", f"the mapping does not say where `{target}` comes from", at=str(self.path),
+                    "TK204",
+                    f"the mapping does not say where `{target}` comes from",
+                    at=str(self.path),
                     want=f'under [{name}]:  {target} = "the log\'s column"',
                     help="tracekit explain mapping has examples; convert LOG --infer drafts a mapping",
-                )  # fmt: skip
+                )
 
     def texts(self, key: str, value: Any) -> tuple[str, ...]:
         entries = value if isinstance(value, list) else [value]
@@ -573,10 +591,12 @@ class _Parser:
         if mark not in ("", *NOTATIONS):
             raise self.invalid("decimal", mark, 'the decimal mark, "." or ","')
         shared: dict[str, Any] = {
-            "absent": frozenset(self.texts("absent", raw.get("absent", []))), "encoding": encoding,
+            "absent": frozenset(self.texts("absent", raw.get("absent", []))),
+            "encoding": encoding,
             "filters": (*self.filters("only", raw), *self.filters("ignore", raw)),
-            "templates": self.templates(raw), "notation": NOTATIONS.get(mark),
-        }  # fmt: skip
+            "templates": self.templates(raw),
+            "notation": NOTATIONS.get(mark),
+        }
         if "lines" in raw:
             return Layout("text", **shared)
         if "spans" in raw:
@@ -698,15 +718,28 @@ class _Parser:
         pattern = value.get("pattern")
         place = at(self.path, number, text)
         return Source(
-            target, number, text, columns=columns, members=members, constant=value.get("constant"),
+            target,
+            number,
+            text,
+            columns=columns,
+            members=members,
+            constant=value.get("constant"),
             pattern=None if pattern is None else self.pattern(str(pattern), place, unnamed=True),
-            base=self.number(target, value.get("base"), 2, 36), bits=self.bits(target, value.get("bits")),
-            values=values, default=value.get("default"), keep=bool(value.get("keep")),
-            when=self.condition(target, when), unless=self.condition(target, value.get("unless", {})),
-            absent=value.get("absent"), each=bool(value.get("each")),
-            carry=bool(value.get("carry")), unit=unit, optional=bool(value.get("optional")),
-            nil=self.flag("nil", value), per=value.get("per", ""),
-        )  # fmt: skip
+            base=self.number(target, value.get("base"), 2, 36),
+            bits=self.bits(target, value.get("bits")),
+            values=values,
+            default=value.get("default"),
+            keep=bool(value.get("keep")),
+            when=self.condition(target, when),
+            unless=self.condition(target, value.get("unless", {})),
+            absent=value.get("absent"),
+            each=bool(value.get("each")),
+            carry=bool(value.get("carry")),
+            unit=unit,
+            optional=bool(value.get("optional")),
+            nil=self.flag("nil", value),
+            per=value.get("per", ""),
+        )
 
     def number(self, target: str, value: Any, least: int, most: int) -> int | None:
         if value is not None and (type(value) is not int or not least <= value <= most):

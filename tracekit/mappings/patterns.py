@@ -48,15 +48,22 @@ _SYNTAX = re.compile(
 )
 _ESCAPE_CHARACTER = re.compile(r"\x1b|\\(?:x1[bB]|x\{0*1[bB]\}|u001[bB]|033)")
 _ANCHORS = {
-    op.AT_BEGINNING: "^", op.AT_END: "$", op.AT_BEGINNING_STRING: r"\A", op.AT_BOUNDARY: r"\b",
+    op.AT_BEGINNING: "^",
+    op.AT_END: "$",
+    op.AT_BEGINNING_STRING: r"\A",
+    op.AT_BOUNDARY: r"\b",
     op.AT_NON_BOUNDARY: r"\B",
-}  # fmt: skip
+}
 _STARTS = (op.AT_BEGINNING, op.AT_BEGINNING_STRING)
 _ENDS = (op.AT_END, op.AT_END_STRING)
 _CATEGORIES = {
-    op.CATEGORY_DIGIT: r"\d", op.CATEGORY_NOT_DIGIT: r"\D", op.CATEGORY_WORD: r"\w", op.CATEGORY_NOT_WORD: r"\W",
-    op.CATEGORY_SPACE: r"\t-\r ", op.CATEGORY_NOT_SPACE: "\\x00-\\x08\\x0e-\\x1f!-\U0010ffff",  # RE2's \s lacks \v
-}  # fmt: skip
+    op.CATEGORY_DIGIT: r"\d",
+    op.CATEGORY_NOT_DIGIT: r"\D",
+    op.CATEGORY_WORD: r"\w",
+    op.CATEGORY_NOT_WORD: r"\W",
+    op.CATEGORY_SPACE: r"\t-\r ",
+    op.CATEGORY_NOT_SPACE: "\\x00-\\x08\\x0e-\\x1f!-\U0010ffff",  # RE2's \s lacks \v
+}
 _REPEATS = {op.MAX_REPEAT: "", op.MIN_REPEAT: "?", op.POSSESSIVE_REPEAT: "+"}
 _FLAGS = {re.IGNORECASE: "i", re.MULTILINE: "m", re.DOTALL: "s"}
 
@@ -95,10 +102,13 @@ class Backtracking:
                 match = None if text is None else self.compiled.search(text, timeout=timeout)
             except (TimeoutError, MemoryError):
                 raise TracekitError(
-                    "TK203", "the regular expression takes too long", at=self.at, found=shorten(text),
+                    "TK203",
+                    "the regular expression takes too long",
+                    at=self.at,
+                    found=shorten(text),
                     help="the pattern needs backtracking, and timed out on this text. Anchor it with ^, and avoid "
                     "nested repetitions such as (a+)+, or write it without look-around and back-references",
-                ) from None  # fmt: skip
+                ) from None
             results.append(match and tuple([match[number] or "" for number in self.numbers]))
         return results
 

@@ -119,9 +119,12 @@ class Servers:
         unknown = self.ledger.counts.get(UNKNOWN_LINE)
         sentence = f"no line of this {name} log names a leader" + (" in a known form" if unknown else "")
         return TracekitError(
-            "TK201", sentence, at=str(self.path), kind=None if unknown else ErrorKind.ALL_IGNORED,
+            "TK201",
+            sentence,
+            at=str(self.path),
+            kind=None if unknown else ErrorKind.ALL_IGNORED,
             help="give the logs of all servers, starting before the election",
-        )  # fmt: skip
+        )
 
     @property
     def time(self) -> Int64:
@@ -325,9 +328,12 @@ class Servers:
         mapping = self.guesses.mapping
         run = replace(mapping.run, bounds={**mapping.run.bounds, "skew_ns": HANDOVER_NS})
         other = Alternative(
-            "the clocks differ by half a second", "the logs come from different hosts", "--skew 500ms",
-            lambda: self.guesses.read(replace(mapping, run=run)), reverses=(VIOLATION,),
-        )  # fmt: skip
+            "the clocks differ by half a second",
+            "the logs come from different hosts",
+            "--skew 500ms",
+            lambda: self.guesses.read(replace(mapping, run=run)),
+            reverses=(VIOLATION,),
+        )
         self.guesses.made.append(
             Guess(Assumed.REAL_TIME, "the servers' clocks agree", "assumed", "--skew 1ms", [other])
         )

@@ -57,9 +57,12 @@ def with_span_rows(paths: Sequence[Path], mapping: MappingFile, apply: Callable[
     ledger.unit = "span"
     if not len(table):
         raise TracekitError(
-            "TK204", "the mapping selects none of the spans", at=str(mapping.path),
-            found=f"the spans have {', '.join(table.names())}"[:400], help="check `only` and `ignore`",
-        )  # fmt: skip
+            "TK204",
+            "the mapping selects none of the spans",
+            at=str(mapping.path),
+            found=f"the spans have {', '.join(table.names())}"[:400],
+            help="check `only` and `ignore`",
+        )
     trace = close_account(apply(table, ledger), table, mapping, ledger)
     if why := why_incomplete(spans):
         trace = replace(trace, run=replace(trace.run, other={**trace.run.other, SAMPLED: why}))
@@ -81,9 +84,12 @@ def read_spans(paths: Sequence[Path], needed: Collection[str] = ()) -> SpanTable
         for statement in trace.inferred:
             if lost := sorted(set(needed).intersection(facts_of(statement).get("left_out", ()))):
                 raise TracekitError(
-                    "TK117", f"the spans have too many different attributes to keep {lost[0]}", at=trace.path,
-                    found=statement, help="remove the attributes that you do not need, for example in the collector",
-                )  # fmt: skip
+                    "TK117",
+                    f"the spans have too many different attributes to keep {lost[0]}",
+                    at=trace.path,
+                    found=statement,
+                    help="remove the attributes that you do not need, for example in the collector",
+                )
     return SpanTable(merged)
 
 
@@ -118,6 +124,10 @@ def _read(path: Path) -> Trace:
         if reader.can_read(path, head):
             return reader.read(path)[0]
     raise TracekitError(
-        "TK201", "the mapping reads spans, but the file has none", at=str(path), found=first_line(head),
-        want=", ".join(reader.name for reader in READERS), help="for any other log, remove [spans] from the mapping",
-    )  # fmt: skip
+        "TK201",
+        "the mapping reads spans, but the file has none",
+        at=str(path),
+        found=first_line(head),
+        want=", ".join(reader.name for reader in READERS),
+        help="for any other log, remove [spans] from the mapping",
+    )

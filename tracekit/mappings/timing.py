@@ -243,11 +243,13 @@ class Timeline:
     def _guess_zone(self, period: int) -> None:
         others = [
             self.guesses.other(
-                f"they are in UTC{zone_offset(zone)}", "other times in the log name that zone",
-                f'zone = "{zone_offset(zone)}"', zone=zone,
+                f"they are in UTC{zone_offset(zone)}",
+                "other times in the log name that zone",
+                f'zone = "{zone_offset(zone)}"',
+                zone=zone,
             )
             for zone in sorted(zone for zone in self.zones if zone)
-        ]  # fmt: skip
+        ]
         self.guesses.add("times without a zone are UTC", "assumed", 'zone = "+00:00"', *others, local_times=True)
         if self.zones != {None} or self.mapping.in_order is False:
             return

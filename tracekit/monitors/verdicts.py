@@ -98,9 +98,12 @@ def as_check(name: str, monitor: Monitor) -> Check:
             raise
         except (Exception, SystemExit) as error:
             raise TracekitError(
-                "TK332", "the monitor's code failed", at=name, found=describe_failure(error),
+                "TK332",
+                "the monitor's code failed",
+                at=name,
+                found=describe_failure(error),
                 help="tracekit explain monitor",
-            ) from error  # fmt: skip
+            ) from error
         return findings.result
 
     run.__doc__ = _statement(monitor)

@@ -47,8 +47,13 @@ def _expand_count(condition: Number, limit: int) -> list[Conjunction] | None:
     n = len(condition.parts)
     k = condition.number
     least, most = {
-        "==": (k, k), ">=": (k, n), ">": (k + 1, n), "<=": (0, k), "<": (0, k - 1), "!=": (0, n),
-    }[condition.operator]  # fmt: skip
+        "==": (k, k),
+        ">=": (k, n),
+        ">": (k + 1, n),
+        "<=": (0, k),
+        "<": (0, k - 1),
+        "!=": (0, n),
+    }[condition.operator]
     if condition.operator == "!=":
         parts = [Number(condition.parts, ">", k), Number(condition.parts, "<", k)]
         lists = [_expand_count(part, limit) for part in parts]

@@ -131,9 +131,16 @@ class HappensBefore:
         column[processes] = np.arange(len(processes))
         vectors = np.zeros((len(self.receives), len(processes) + 1), np.int32)
         kernels("order", work=vectors.size).vector_rows(
-            self.receives, self.messages.send_of[self.receives], self.starts, self.trace.process, self.program.index,
-            self.last_receive, column, vectors, np.empty(len(column), np.int64),
-        )  # fmt: skip
+            self.receives,
+            self.messages.send_of[self.receives],
+            self.starts,
+            self.trace.process,
+            self.program.index,
+            self.last_receive,
+            column,
+            vectors,
+            np.empty(len(column), np.int64),
+        )
         return vectors
 
     @cached_property

@@ -176,7 +176,12 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     sources, source_starts = _edges(trace, program, joins, last_join, vectors)
     received = int((in_chain & (trace.kind == Kind.RECEIVE)).sum())
     return Recovered(
-        joins, join_starts, last_join, vectors, sources, source_starts,
+        joins,
+        join_starts,
+        last_join,
+        vectors,
+        sources,
+        source_starts,
         impossible=np.flatnonzero(present & ~in_chain),
         contradictions=contradictions,
         silent=np.flatnonzero(~present & (trace.kind != Kind.FAULT)),
@@ -184,7 +189,7 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
         still=int(((np.diff(mine) == 0) & (np.diff(trace.process[chain]) == 0)).sum()),
         received=received,
         unseen=received - int((trace.kind[joins] == Kind.RECEIVE).sum()),
-    )  # fmt: skip
+    )
 
 
 def with_vectors(trace: Trace) -> NDArray[np.bool_]:

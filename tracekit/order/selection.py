@@ -49,8 +49,10 @@ class _EventBinder(Binder):
         kinds = pa.array([kind.label for kind in Kind])
         self.known = {
             "process": Column(trace.process, None, pa.array(trace.processes, pa.string())),
-            "kind": Column(trace.kind, None, kinds), "seq": Column(trace.seq), "time": seconds(trace),
-        }  # fmt: skip
+            "kind": Column(trace.kind, None, kinds),
+            "seq": Column(trace.seq),
+            "time": seconds(trace),
+        }
 
     def process(self, field: FieldOf) -> int:
         return 0

@@ -80,9 +80,12 @@ class Receiver(ThreadingHTTPServer):
             super().__init__(("127.0.0.1", port), _Handler)
         except OSError as error:
             raise TracekitError(
-                "TK243", "cannot listen for spans", at=f"127.0.0.1:{port}", found=error.strerror,
+                "TK243",
+                "cannot listen for spans",
+                at=f"127.0.0.1:{port}",
+                found=error.strerror,
                 help="stop the collector that uses this port, or let --port 0 choose a free one",
-            ) from None  # fmt: skip
+            ) from None
         self.path = path
         self.endpoint = f"http://127.0.0.1:{self.server_port}"
         self.spans = 0

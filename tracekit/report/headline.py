@@ -13,9 +13,14 @@ from tracekit.report.measurements import examined
 from tracekit.results import CheckResult, Verdict
 
 FAMILY_NAMES = {
-    "raft": "Raft", "paxos": "Paxos", "pbft": "PBFT", "zab": "Zab", "dht": "hash table", "smr": "state machine",
+    "raft": "Raft",
+    "paxos": "Paxos",
+    "pbft": "PBFT",
+    "zab": "Zab",
+    "dht": "hash table",
+    "smr": "state machine",
     "atomic-commit": "atomic commit",
-}  # fmt: skip
+}
 CHECK_NAMES = {
     "clock.lamport": "Lamport clocks", "clock.vector": "vector clocks", "clock.hybrid": "hybrid clocks",
     "clock.physical": "physical clocks", "channel.delivery": "message delivery", "channel.fifo": "FIFO channels",

@@ -16,14 +16,17 @@ MAX_NAME_WIDTH = 44
 def waterfalls(result: RunResult, width: int, style: Style = plain) -> list[str]:
     """One block for each request that a measurement reports, with its summary and its waterfall."""
     requests = [
-        story for check in result.checks for story in check.suspected
+        story
+        for check in result.checks
+        for story in check.suspected
         if story.moment is not None and story.moment.get("picture") == "waterfall"
-    ]  # fmt: skip
+    ]
     distinct = {story.events[0].event: story for story in requests}  # The slowest request may also be the failed one.
     return [
         "\n".join([*wrapped(clean(story.summary), width), "", *waterfall(story.moment, width, style)])
-        for story in distinct.values() if story.moment is not None
-    ]  # fmt: skip
+        for story in distinct.values()
+        if story.moment is not None
+    ]
 
 
 def waterfall(picture: Mapping[str, Any], width: int, style: Style = plain) -> list[str]:

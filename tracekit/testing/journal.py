@@ -84,9 +84,15 @@ class Journal:
     pid: int
 
     def invoke(
-        self, client: str | None, f: str, arguments: Mapping[str, Any], place: Place, literal: bool = False,
-        *, store: str = "",
-    ) -> str:  # fmt: skip
+        self,
+        client: str | None,
+        f: str,
+        arguments: Mapping[str, Any],
+        place: Place,
+        literal: bool = False,
+        *,
+        store: str = "",
+    ) -> str:
         """Notes that a call begins, and returns its id. client None: the current task or thread."""
         op = os.urandom(8).hex()
         source, line = place
@@ -136,9 +142,11 @@ class Journal:
                 yield json.loads(line)
             except ValueError:
                 raise TracekitError(
-                    "TK323", "the recording is damaged", at=f"{self.path}, line {number}",
+                    "TK323",
+                    "the recording is damaged",
+                    at=f"{self.path}, line {number}",
                     help="temporary files must be on a local disk with free space",
-                ) from None  # fmt: skip
+                ) from None
 
     def _append(self, entry: dict[str, Any], name: str, value: Any) -> None:
         try:

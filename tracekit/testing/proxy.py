@@ -132,9 +132,15 @@ class Method:
     """A recorded method. If it returns an awaitable or a future, the operation ends when that does."""
 
     def __init__(
-        self, function: Callable[..., Any], f: str, journal: Journal, client: str | None,
-        *, store: str = "", noreply: bool = False,
-    ) -> None:  # fmt: skip
+        self,
+        function: Callable[..., Any],
+        f: str,
+        journal: Journal,
+        client: str | None,
+        *,
+        store: str = "",
+        noreply: bool = False,
+    ) -> None:
         self.function = function
         self.f = f
         self.journal = journal

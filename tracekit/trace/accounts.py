@@ -42,9 +42,12 @@ class Shape:
     def to_json(self) -> dict[str, Any]:
         """The shape's part of the JSON contract."""
         return {
-            "example": self.example, "place": self.place, "count": self.count, "fields": list(self.fields),
+            "example": self.example,
+            "place": self.place,
+            "count": self.count,
+            "fields": list(self.fields),
             "dismiss": self.dismiss,
-        }  # fmt: skip
+        }
 
 
 @immutable_value
@@ -102,11 +105,17 @@ class Account:
     def to_json(self) -> dict[str, Any]:
         """The account's part of the JSON contract."""
         return {
-            "source": self.source, "reader": self.reader, "unit": self.unit, "total": self.total, "used": self.used,
-            "ignored": self.ignored, "not_understood": self.not_understood,
-            "shapes": [shape.to_json() for shape in self.shapes], "notes": list(self.notes),
+            "source": self.source,
+            "reader": self.reader,
+            "unit": self.unit,
+            "total": self.total,
+            "used": self.used,
+            "ignored": self.ignored,
+            "not_understood": self.not_understood,
+            "shapes": [shape.to_json() for shape in self.shapes],
+            "notes": list(self.notes),
             **({"templates": list(map(asdict, self.templates))} if self.templates else {}),
-        }  # fmt: skip
+        }
 
 
 def joint_uses(accounts: Iterable[Account]) -> list[TemplateUse]:
@@ -139,12 +148,18 @@ def accounts_from_json(entries: Any) -> tuple[Account, ...]:
     try:
         return tuple(
             Account(
-                str(entry["source"]), str(entry["reader"]), str(entry["unit"]), int(entry["total"]), int(entry["used"]),
-                int(entry["ignored"]), tuple(map(_shape_from_json, entry["shapes"])), tuple(map(str, entry["notes"])),
+                str(entry["source"]),
+                str(entry["reader"]),
+                str(entry["unit"]),
+                int(entry["total"]),
+                int(entry["used"]),
+                int(entry["ignored"]),
+                tuple(map(_shape_from_json, entry["shapes"])),
+                tuple(map(str, entry["notes"])),
                 templates=tuple(map(_use_from_json, entry.get("templates", ()))),
             )
             for entry in entries
-        )  # fmt: skip
+        )
     except (KeyError, TypeError, OverflowError) as error:
         raise ValueError(error) from None
 

@@ -74,9 +74,13 @@ def assemble(
     process_column = _text(columns["process"])
     if process_column.texts is not None and len(process_column.texts) > MAX_PROCESSES:
         raise TracekitError(
-            "TK117", "the run has too many processes", at=at, found=f"{len(process_column.texts):,} different names",
-            want=f"at most {MAX_PROCESSES:,}", help="`process` should name a node, a thread or a client, not a request",
-        )  # fmt: skip
+            "TK117",
+            "the run has too many processes",
+            at=at,
+            found=f"{len(process_column.texts):,} different names",
+            want=f"at most {MAX_PROCESSES:,}",
+            help="`process` should name a node, a thread or a client, not a request",
+        )
     names = _texts(process_column)
     kind = _kind_codes(_text(columns["kind"]))
     bad = log.rows(_blank(process_column), NO_PROCESS, columns["process"])
@@ -199,9 +203,13 @@ def limit_columns(columns: int, at: str) -> None:
     """Raises TracekitError TK117 if a table has too many columns."""
     if columns > MAX_COLUMNS:
         raise TracekitError(
-            "TK117", "the table has too many columns", at=at, found=f"{columns:,}", want=f"at most {MAX_COLUMNS:,}",
+            "TK117",
+            "the table has too many columns",
+            at=at,
+            found=f"{columns:,}",
+            want=f"at most {MAX_COLUMNS:,}",
             help="export only the columns that you need, with one event in each row",
-        )  # fmt: skip
+        )
 
 
 def validate_columns(names: Sequence[str], at: str, code: str = "TK104") -> None:
@@ -214,9 +222,11 @@ def validate_columns(names: Sequence[str], at: str, code: str = "TK104") -> None
 def other_header(at: str) -> TracekitError:
     """Returns error TK104 for concatenated tables whose columns are in different orders."""
     return TracekitError(
-        "TK104", "a second header has the columns in a different order", at=at,
+        "TK104",
+        "a second header has the columns in a different order",
+        at=at,
         help="split the file at this line, and name both parts",
-    )  # fmt: skip
+    )
 
 
 def describe(column: AnyColumn) -> str:

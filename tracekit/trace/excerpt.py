@@ -111,8 +111,11 @@ def mark_of(trace: Trace) -> Mark | None:
     for name, value in known.items():
         if not _SHAPES[name](value):
             raise TracekitError(
-                "TK107", "the metadata of this excerpt is damaged", at=trace.path, found=f"{name}: {value!r:.80}",
+                "TK107",
+                "the metadata of this excerpt is damaged",
+                at=trace.path,
+                found=f"{name}: {value!r:.80}",
                 help="run tracekit shrink on the original again",
-            )  # fmt: skip
+            )
     values: dict[str, Any] = {name: tuple(one) if isinstance(one, list) else one for name, one in known.items()}
     return Mark(**values)

@@ -73,7 +73,9 @@ def _with_distinct_calls(run: Trace, log_of_row: Int64) -> Trace:
 
 def _unordered(process: str, paths: Sequence[str], found: str) -> TracekitError:
     return TracekitError(
-        "TK208", f"process {process} is in several logs, and nothing orders its events", at=", ".join(paths[:5]),
+        "TK208",
+        f"process {process} is in several logs, and nothing orders its events",
+        at=", ".join(paths[:5]),
         found=found,
         help="if it is one process, concatenate the files in order; otherwise give each process its own name",
-    )  # fmt: skip
+    )

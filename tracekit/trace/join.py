@@ -197,9 +197,11 @@ def _refuse_spans(traces: Sequence[Trace]) -> None:
     numbered = [t for t in traces if "span.id" in t and (ids := t.get("message")) is not None and ids.texts is None]
     if len(numbered) > 1:
         raise TracekitError(
-            "TK240", "these span files cannot be joined", at=", ".join(t.path or "a trace" for t in numbered),
+            "TK240",
+            "these span files cannot be joined",
+            at=", ".join(t.path or "a trace" for t in numbered),
             help="analyze them with --separate; tracekit explain TK240 says which files can be merged",
-        )  # fmt: skip
+        )
 
 
 def _without_own_index(traces: Sequence[Trace]) -> list[Trace]:
@@ -270,9 +272,11 @@ def _require_continuation(traces: Sequence[Trace], exempt: set[str]) -> None:
         for (_, end, before), (start, _, after) in pairwise(parts):
             if start <= end and not (before.numbered or after.numbered):
                 raise TracekitError(
-                    "TK208", f"process {name} is in two logs", at=_paths((before, after)),
+                    "TK208",
+                    f"process {name} is in two logs",
+                    at=_paths((before, after)),
                     help="add --join if one continues the other, or put each run in its own folder",
-                )  # fmt: skip
+                )
             gap = start != end + 1 and not before.set_aside.count
             if start <= end or gap:
                 raise TracekitError(

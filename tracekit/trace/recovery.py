@@ -126,6 +126,10 @@ def _state_after(row: dict[str, Any], path: Path, process: str) -> ClockState:
 
 def _foreign_file(path: Path, found: str, want: str) -> TracekitError:
     return TracekitError(
-        "TK110", "the file is not this process's log", at=str(path), found=found[:120], want=want,
+        "TK110",
+        "the file is not this process's log",
+        at=str(path),
+        found=found[:120],
+        want=want,
         help="a recorder can only continue its own log, so give each process its own file",
-    )  # fmt: skip
+    )

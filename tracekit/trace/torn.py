@@ -192,9 +192,12 @@ def _alternative(trace: Trace, reading: Sequence[_Completion], files: str, *, re
         clause = f"they were cut short, and end in {values}"
         evidence = f"{places} have no line feed"
     return Alternative(
-        clause, evidence, f"complete the last line of {files}", partial(_completed, trace, reading),
+        clause,
+        evidence,
+        f"complete the last line of {files}",
+        partial(_completed, trace, reading),
         reverses=(PASS, VIOLATION) if reverses_pass else (VIOLATION,),
-    )  # fmt: skip
+    )
 
 
 def _completions(trace: Trace, name: str, row: int) -> Iterator[Value]:

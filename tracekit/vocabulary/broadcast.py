@@ -46,7 +46,8 @@ VOCABULARY = Vocabulary(
     summary="Broadcast: messages to all processes, and their delivery",
     fields=(
         Field(
-            "broadcast.message", Type.TEXT_OR_INT,
+            "broadcast.message",
+            Type.TEXT_OR_INT,
             "The message that is broadcast or delivered. It must be unique in the trace, such as a sender and a "
             "number.",
         ),
@@ -60,4 +61,4 @@ VOCABULARY = Vocabulary(
     evidence=EVIDENCE,
     expected=EXPECTED,
     state=STATE,
-)  # fmt: skip
+)

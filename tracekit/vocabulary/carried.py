@@ -11,9 +11,10 @@ VOCABULARY = Vocabulary(
     fields=(
         Field("carried.lamport", Type.INT, "At a receive, the Lamport timestamp that its message carried."),
         Field(
-            "carried.vclock", Type.VECTOR,
+            "carried.vclock",
+            Type.VECTOR,
             "At a receive, the vector timestamp that its message carried. It is written like `vclock`.",
         ),
     ),
     events={},
-)  # fmt: skip
+)

@@ -20,38 +20,45 @@ from tracekit.vocabulary.verbs import Evidence, Verb
 FIELDS = (
     Field("commit.txn", Type.TEXT_OR_INT, "The transaction that the event is about."),
     Field(
-        "commit.participants", Type.TEXTS,
+        "commit.participants",
+        Type.TEXTS,
         "Every process that votes on the transaction, including the coordinator if it votes. Record it at any event "
         "of the transaction, ideally the first.",
     ),
     Field("commit.vote", Type.TEXT, "The vote that the process casts at this event: yes or no."),
     Field(
-        "commit.committable", Type.BOOL,
+        "commit.committable",
+        Type.BOOL,
         "True if the process becomes committable at this event: it has learned that all voted yes, but has not "
         "decided yet. In three-phase commit, this is the receipt of a pre-commit.",
     ),
     Field(
-        "commit.decision", Type.TEXT,
+        "commit.decision",
+        Type.TEXT,
         "The decision that the process reaches at this event: commit or abort. A no vote is not a decision, and "
         "neither is the outcome that a client is told.",
     ),
     Field(
-        "commit.held", Type.TEXTS,
+        "commit.held",
+        Type.TEXTS,
         "The locks, keys or rows that the process holds for the transaction from its vote until its decision.",
     ),
-    Field("commit.reason", Type.TEXT,
-    "The reason for a no vote, or for a decision that did not follow from the votes."),
+    Field(
+        "commit.reason", Type.TEXT, "The reason for a no vote, or for a decision that did not follow from the votes."
+    ),
     Field("commit.message_vote", Type.TEXT, "The vote in a message: yes or no."),
     Field("commit.message_decision", Type.TEXT, "The decision in a message: commit or abort."),
     Field(
-        "commit.message_state", Type.TEXT,
+        "commit.message_state",
+        Type.TEXT,
         "The sender's state in a message: aborted, uncertain, committable or committed.",
     ),
     Field(
-        "commit.message_recovering", Type.BOOL,
+        "commit.message_recovering",
+        Type.BOOL,
         "Whether the sender has crashed since it voted, and therefore takes no part in elections.",
     ),
-)  # fmt: skip
+)
 
 EVENTS = {
     "commit.init": "A participant starts.",

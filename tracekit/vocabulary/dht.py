@@ -15,12 +15,14 @@ from tracekit.vocabulary.state import Collection, State
 
 FIELDS = (
     Field(
-        "dht.node", Type.TEXT_OR_INT,
+        "dht.node",
+        Type.TEXT_OR_INT,
         "The ring position of the node that the event is about. Positions are numbers, or strings of decimal or "
         "hexadecimal digits. Only their order matters.",
     ),
     Field(
-        "dht.status", Type.TEXT,
+        "dht.status",
+        Type.TEXT,
         "The node's status: joining, member, leaving or left. If absent, the node is a member once it has a successor "
         "and, if predecessors are recorded, a predecessor.",
     ),
@@ -28,17 +30,19 @@ FIELDS = (
     Field("dht.predecessor", Type.TEXT_OR_INT, "The position of the node's predecessor."),
     Field("dht.key", Type.TEXT_OR_INT, "The key that the event is about."),
     Field(
-        "dht.position", Type.TEXT_OR_INT,
+        "dht.position",
+        Type.TEXT_OR_INT,
         "A key's position on the ring, which is its hash. The key belongs to the first node at or after it.",
     ),
     Field("dht.owner", Type.TEXT_OR_INT, "Position of the node that a lookup found."),
     Field(
-        "dht.call", Type.TEXT_OR_INT,
+        "dht.call",
+        Type.TEXT_OR_INT,
         "The lookup or rebalancing that the event belongs to. It must be unique in the trace or, for lookups, in the "
         "process.",
     ),
     Field("dht.replicas", Type.INT, "The number of hosts that must store the key."),
-)  # fmt: skip
+)
 
 EVENTS = {
     "dht.state": (

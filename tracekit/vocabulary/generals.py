@@ -17,10 +17,11 @@ FIELDS = (
     Field("generals.battle", Type.TEXT_OR_INT, "The instance of the agreement problem. If absent, there is only one."),
     Field("generals.order", Type.TEXT_OR_INT, "The order: attack, retreat, or any other value."),
     Field(
-        "generals.path", Type.TEXTS,
+        "generals.path",
+        Type.TEXTS,
         "In a message, the commander followed by each lieutenant that relayed the order. The last is the sender.",
     ),
-)  # fmt: skip
+)
 
 EVENTS = {
     "generals.init": "A general starts.",

@@ -9,15 +9,17 @@ from tracekit.vocabulary.domain import Vocabulary
 
 FIELDS = (
     Field(
-        "history.revision", Type.INT,
+        "history.revision",
+        Type.INT,
         "The revision that the store returned with an operation's response. For an update, it is the update's own "
         "revision. Otherwise it is that of the latest earlier update, of the key or of the whole store.",
     ),
     Field(
-        "history.final", Type.BOOL,
+        "history.final",
+        Type.BOOL,
         "True on the response to a final read, which starts after the load has ended and the system has recovered.",
     ),
-)  # fmt: skip
+)
 
 VOCABULARY = Vocabulary(
     domain="history",

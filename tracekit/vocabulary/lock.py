@@ -134,8 +134,10 @@ def _plain(fields: Mapping[str, Any]) -> str:
 def _message_content(fields: Mapping[str, Any]) -> str:
     """Describes what a message carries."""
     for name, words in (
-        ("lock.message_timestamp", ", timestamp"), ("lock.message_token", ", token"), ("lock.message_epoch", ", epoch"),
-    ):  # fmt: skip
+        ("lock.message_timestamp", ", timestamp"),
+        ("lock.message_token", ", token"),
+        ("lock.message_epoch", ", epoch"),
+    ):
         if fields.get(name) is not None:
             return f"{words} {fields[name]}"
     return ""

@@ -55,17 +55,25 @@ VOCABULARY = Vocabulary(
     domain="partition",
     summary="Partitions: append-only logs with offsets, and their consumers, as in Kafka, Pulsar or Kinesis",
     fields=(
-        Field("partition.name", Type.TEXT_OR_INT,
-        "The partition. It must be unique in the trace, so include the topic, as in orders/0."),
         Field(
-            "partition.offset", Type.INT,
+            "partition.name",
+            Type.TEXT_OR_INT,
+            "The partition. It must be unique in the trace, so include the topic, as in orders/0.",
+        ),
+        Field(
+            "partition.offset",
+            Type.INT,
             "The record's position in its partition. Offsets increase, but may have gaps, such as for transaction "
             "markers.",
         ),
-        Field("partition.record", Type.TEXT_OR_INT,
-        "The record's id, value or digest. Equal records must have equal values."),
-        Field("partition.group", Type.TEXT_OR_INT,
-        "The consumer's group. If absent, all consumers belong to one group."),
+        Field(
+            "partition.record",
+            Type.TEXT_OR_INT,
+            "The record's id, value or digest. Equal records must have equal values.",
+        ),
+        Field(
+            "partition.group", Type.TEXT_OR_INT, "The consumer's group. If absent, all consumers belong to one group."
+        ),
     ),
     events={
         "partition.append": (
@@ -83,4 +91,4 @@ VOCABULARY = Vocabulary(
     describe=describe,
     expected=EXPECTED,
     state=STATE,
-)  # fmt: skip
+)

@@ -18,40 +18,49 @@ from tracekit.vocabulary.verbs import Evidence
 
 FIELDS = (
     Field(
-        "paxos.instance", Type.TEXT_OR_INT,
+        "paxos.instance",
+        Type.TEXT_OR_INT,
         "The consensus instance (slot) that the event is about. If absent, the event is about all instances, like a "
         "promise for a whole sequence of slots, or there is only one.",
     ),
     Field(
-        "paxos.ballot", Type.INT,
+        "paxos.ballot",
+        Type.INT,
         "The proposal number (ballot) that is started or that the message is about. Record a pair of round and "
         "proposer as one number that sorts the same way: round * proposers + position.",
     ),
     Field(
-        "paxos.value", Type.TEXT_OR_INT,
+        "paxos.value",
+        Type.TEXT_OR_INT,
         "The value that is submitted, proposed, accepted or learned, or its digest.",
     ),
     Field("paxos.promised", Type.INT, "The highest ballot that an acceptor has promised, after the event."),
     Field(
-        "paxos.accepted_ballot", Type.INT,
+        "paxos.accepted_ballot",
+        Type.INT,
         "The ballot of the last proposal that an acceptor has accepted, after the event. Omit it, rather than "
         "recording 0 or -1, if there is none or it is not known.",
     ),
     Field("paxos.accepted_value", Type.TEXT_OR_INT, "The value of that proposal."),
     Field(
-        "paxos.last_ballot", Type.INT,
+        "paxos.last_ballot",
+        Type.INT,
         "In a promise, the highest ballot that the acceptor reports having accepted. If absent, there is none.",
     ),
     Field("paxos.last_value", Type.TEXT_OR_INT, "In a promise, the value of that proposal."),
-    Field("paxos.reports", Type.INT,
-    "In a promise for many instances, the number of instances for which it reports a proposal."),
+    Field(
+        "paxos.reports",
+        Type.INT,
+        "In a promise for many instances, the number of instances for which it reports a proposal.",
+    ),
     Field("paxos.message_promised", Type.INT, "In a refusal, the ballot that the acceptor has promised instead."),
     Field(
-        "paxos.acceptors", Type.TEXTS,
+        "paxos.acceptors",
+        Type.TEXTS,
         "All acceptors. Every event that records them must list the same ones. If never recorded, there are as many "
         "as the run's n. Without n, they are the processes that promise or accept.",
     ),
-)  # fmt: skip
+)
 
 EVENTS = {
     "paxos.init": "A process starts. The event lists the acceptors.",

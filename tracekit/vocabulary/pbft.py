@@ -17,24 +17,31 @@ from tracekit.vocabulary.verbs import Evidence
 
 FIELDS = (
     Field("pbft.view", Type.INT, "The view that the event is about, or that the replica enters or wants to enter."),
-    Field("pbft.sequence", Type.INT,
-    "The request's sequence number. For a checkpoint, that of the last request in it."),
     Field(
-        "pbft.digest", Type.TEXT_OR_INT,
+        "pbft.sequence", Type.INT, "The request's sequence number. For a checkpoint, that of the last request in it."
+    ),
+    Field(
+        "pbft.digest",
+        Type.TEXT_OR_INT,
         "The digest of the request or batch that has the sequence number, or the request itself. Equal requests must "
         "have equal digests. The null request has a digest too.",
     ),
     Field("pbft.client", Type.TEXT, "The client that signed the request."),
     Field("pbft.state", Type.TEXT_OR_INT, "Digest of the state in a checkpoint."),
     Field(
-        "pbft.signers", Type.TEXTS,
+        "pbft.signers",
+        Type.TEXTS,
         "The replicas whose signed messages form the proof: checkpoint messages for a stable checkpoint, or "
         "view-change messages for a new view.",
     ),
-    Field("pbft.stable", Type.INT,
-    "In a view change, the last stable checkpoint. In a new view, the latest of those reported."),
     Field(
-        "pbft.prepared_sequences", Type.VECTOR,
+        "pbft.stable",
+        Type.INT,
+        "In a view change, the last stable checkpoint. In a new view, the latest of those reported.",
+    ),
+    Field(
+        "pbft.prepared_sequences",
+        Type.VECTOR,
         "In a view change, the sequence numbers for which requests were prepared. In a new view, those of all the "
         "view changes that it is based on, with one entry for each.",
     ),
@@ -42,7 +49,7 @@ FIELDS = (
     Field("pbft.prepared_digests", Type.TEXTS, "The digests of these requests."),
     Field("pbft.new_sequences", Type.VECTOR, "In a new view, the sequence numbers that it begins with."),
     Field("pbft.new_digests", Type.TEXTS, "The digests of the requests that the new view assigns to them."),
-)  # fmt: skip
+)
 
 EVENTS = {
     "pbft.init": "A replica starts.",

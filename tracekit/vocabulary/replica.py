@@ -12,25 +12,29 @@ from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, late
 
 FIELDS = (
     Field(
-        "replica.update", Type.TEXT_OR_INT,
+        "replica.update",
+        Type.TEXT_OR_INT,
         "The id of the delivered update. It must be unique among all updates of the run.",
     ),
     Field(
-        "replica.digest", Type.TEXT_OR_INT,
+        "replica.digest",
+        Type.TEXT_OR_INT,
         "A digest of all the replica's state that clients can see. Equal states must have equal digests on all "
         "replicas, so leave out per-replica bookkeeping.",
     ),
     Field(
-        "replica.server", Type.TEXT,
+        "replica.server",
+        Type.TEXT,
         "The replica that served a client's operation, recorded with the response. If absent, each client is assumed "
         "to use its own replica.",
     ),
     Field("replica.key", Type.TEXT_OR_INT, "The key that replica.value is about."),
     Field(
-        "replica.value", Type.TEXT_OR_INT,
+        "replica.value",
+        Type.TEXT_OR_INT,
         "The value that the replica holds for that key after the event. Reports show it, and no check reads it.",
     ),
-)  # fmt: skip
+)
 
 EVENTS = {
     "replica.deliver": (

@@ -17,31 +17,41 @@ from tracekit.vocabulary.verbs import Evidence, Verb
 
 FIELDS = (
     Field(
-        "smr.machine", Type.TEXT_OR_INT,
+        "smr.machine",
+        Type.TEXT_OR_INT,
         "The state machine that the event is about, if processes replicate several (shards, groups, partitions), each "
         "with its own indexes. If absent, there is only one. A crash or restart without it applies to all machines of "
         "the process.",
     ),
     Field(
-        "smr.index", Type.INT,
+        "smr.index",
+        Type.INT,
         "The index (slot) of the last command in the machine's state after the event. The first command is 1, and 0 "
         "is the initial state. With smr.command, it is the index at which that command is applied. Every command has "
         "its own index, including no-ops and each command of a batch.",
     ),
-    Field("smr.command", Type.TEXT,
-    "The command that the event applies, or its digest. Equal commands must have equal digests."),
     Field(
-        "smr.request", Type.TEXT,
+        "smr.command",
+        Type.TEXT,
+        "The command that the event applies, or its digest. Equal commands must have equal digests.",
+    ),
+    Field(
+        "smr.request",
+        Type.TEXT,
         "The client's request that the command carries out, unique in the trace. If absent, the command is a no-op.",
     ),
     Field(
-        "smr.executed", Type.BOOL,
+        "smr.executed",
+        Type.BOOL,
         "Whether the command was executed. False if the machine recognized the request and only repeated its "
         "response. The default is true.",
     ),
-    Field("smr.state", Type.TEXT_OR_INT,
-    "Digest of the machine's state after the event. Equal states must have equal digests."),
-)  # fmt: skip
+    Field(
+        "smr.state",
+        Type.TEXT_OR_INT,
+        "Digest of the machine's state after the event. Equal states must have equal digests.",
+    ),
+)
 
 EVENTS = {
     "smr.init": "The machine starts in its initial state.",

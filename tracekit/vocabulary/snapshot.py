@@ -18,58 +18,69 @@ from tracekit.vocabulary.verbs import Evidence, Verb
 
 FIELDS = (
     Field(
-        "snapshot.id", Type.TEXT_OR_INT,
+        "snapshot.id",
+        Type.TEXT_OR_INT,
         "The snapshot that a recorded state, marker or channel state belongs to. With colors, it must be 1, 2, 3, ...",
     ),
     Field(
-        "snapshot.value", Type.INT,
+        "snapshot.value",
+        Type.INT,
         "The amount of a conserved quantity (money, tokens) in a recorded state, a recorded channel state or an "
         "application message.",
     ),
     Field(
-        "snapshot.total", Type.INT,
+        "snapshot.total",
+        Type.INT,
         "The declared total of the conserved quantity. Record it at any event, always with the same value.",
     ),
     Field(
-        "snapshot.balance", Type.INT,
+        "snapshot.balance",
+        Type.INT,
         "The amount of the conserved quantity that the process holds after the event. Without snapshot.total, the "
         "total comes from the balances at snapshot.init, or else from those at other events and the amounts in "
         "messages.",
     ),
     Field(
-        "snapshot.outgoing", Type.TEXTS,
+        "snapshot.outgoing",
+        Type.TEXTS,
         "The processes that this process has a channel to, recorded at any of its events. If never recorded, the "
         "channels are those that carried a message.",
     ),
     Field(
-        "snapshot.channel_from", Type.TEXT,
+        "snapshot.channel_from",
+        Type.TEXT,
         "In a channel state, the channel's sender. The receiver records the event. If no channel state has one, each "
         "stands for all channels to its process.",
     ),
     Field(
-        "snapshot.process", Type.TEXT,
+        "snapshot.process",
+        Type.TEXT,
         "In a state or channel state that a collector logs, the process that recorded it. Such an event does not show "
         "when it was recorded.",
     ),
     Field(
-        "snapshot.messages", Type.TEXTS,
+        "snapshot.messages",
+        Type.TEXTS,
         "In a channel state, the messages in the order received, identified by snapshot.item or else by message. "
         "Numeric ids may be written as numbers.",
     ),
     Field(
-        "snapshot.item", Type.TEXT_OR_INT,
+        "snapshot.item",
+        Type.TEXT_OR_INT,
         "The system's own id for a message, if it differs from message. It must be unique in the trace.",
     ),
     Field(
-        "snapshot.color", Type.INT,
+        "snapshot.color",
+        Type.INT,
         "In an application message under Lai and Yang's algorithm, the latest snapshot that the sender had recorded, "
         "or 0 before the first. The message is red for that snapshot and earlier ones, and white for later ones.",
     ),
     Field(
-        "snapshot.before_receive", Type.BOOL,
+        "snapshot.before_receive",
+        Type.BOOL,
         "True if the recorded state is the one before the process's last receive, which triggered the recording.",
     ),
-)  # fmt: skip
+)
 
 EVENTS = {
     "snapshot.init": "A process starts. The event lists its outgoing channels and the conserved total.",

@@ -43,10 +43,14 @@ VOCABULARY = Vocabulary(
     summary="Spans of requests, as OpenTelemetry, Jaeger and Zipkin record them",
     fields=(
         Field("span.trace", Type.TEXT, "The request that the span belongs to: its trace id."),
-        Field("span.id", Type.TEXT,
-        "The span's id. It is unique in its request, except that the two halves of a call may share one."),
-        Field("span.parent", Type.TEXT,
-        "At the start, the id of the parent span, whether or not that span is recorded."),
+        Field(
+            "span.id",
+            Type.TEXT,
+            "The span's id. It is unique in its request, except that the two halves of a call may share one.",
+        ),
+        Field(
+            "span.parent", Type.TEXT, "At the start, the id of the parent span, whether or not that span is recorded."
+        ),
         Field("span.links", Type.TEXT, "At the start, the linked spans, each as TRACE-SPAN, separated by spaces."),
         Field("span.name", Type.TEXT, "The operation, such as GET /cart."),
         Field("span.kind", Type.TEXT, "client, server, producer, consumer or internal."),
@@ -65,4 +69,4 @@ VOCABULARY = Vocabulary(
     describe=describe,
     expected=(),  # Spans differ in their attributes, and the checks of requests only measure.
     state=STATE,
-)  # fmt: skip
+)

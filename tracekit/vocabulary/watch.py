@@ -40,12 +40,16 @@ VOCABULARY = Vocabulary(
     domain="watch",
     summary="Watches: the changes that a store reports to its clients, by revision",
     fields=(
-        Field("watch.id", Type.TEXT_OR_INT,
-        "Identifies one of the process's watches. If absent, the process has one watch at a time."),
+        Field(
+            "watch.id",
+            Type.TEXT_OR_INT,
+            "Identifies one of the process's watches. If absent, the process has one watch at a time.",
+        ),
         Field("watch.key", Type.TEXT_OR_INT, "The key that changed; at watch.create, the key that is watched."),
         Field("watch.prefix", Type.BOOL, "At watch.create, true if all keys that begin with watch.key are watched."),
         Field(
-            "watch.revision", Type.INT,
+            "watch.revision",
+            Type.INT,
             "The revision of the change or progress notification. At watch.create, the first revision that is "
             "requested. If that is absent or 0, the watch starts at the current revision.",
         ),
@@ -63,4 +67,4 @@ VOCABULARY = Vocabulary(
     },
     describe=describe,
     expected=EXPECTED,
-)  # fmt: skip
+)

@@ -43,10 +43,13 @@ class ObeyAtOnce(General):
 
 BUGS = by_name(
     Bug(
-        Mutant("obey-at-once", "a lieutenant obeys the majority of the orders that it and the others received (3)",
-               "generals.agreement"),
+        Mutant(
+            "obey-at-once",
+            "a lieutenant obeys the majority of the orders that it and the others received (3)",
+            "generals.agreement",
+        ),
         ObeyAtOnce,
         settings={"byzantine": "two-faced"},
     ),
-)  # fmt: skip
+)
 """The bugs, by mutant name."""

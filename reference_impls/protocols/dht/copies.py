@@ -100,9 +100,12 @@ class Copies(Lookups):
                 yield Tell(node.host, Dropped())
 
     def ask_hosts(
-        self, step: Route, question: Callable[[int], Asked], enough: Callable[[Replies], bool] | None = None,
+        self,
+        step: Route,
+        question: Callable[[int], Asked],
+        enough: Callable[[Replies], bool] | None = None,
         leaving: bool = False,
-    ) -> Procedure[tuple[Replies, bool]]:  # fmt: skip
+    ) -> Procedure[tuple[Replies, bool]]:
         """Asks the hosts that should hold a position's keys, by following successor links from it.
 
         `enough` says when to stop, by default when all have responded. Returns the replies and whether it got that far,

@@ -55,9 +55,17 @@ class DhtHost(Copies):
     make_node: type[ChordNode] = ChordNode
 
     def __init__(
-        self, name: str, members: Sequence[str], random: Random, *,
-        ring: Sequence[Peer], bits: int, copies: int, virtual: int, timeout: int,
-    ) -> None:  # fmt: skip
+        self,
+        name: str,
+        members: Sequence[str],
+        random: Random,
+        *,
+        ring: Sequence[Peer],
+        bits: int,
+        copies: int,
+        virtual: int,
+        timeout: int,
+    ) -> None:
         super().__init__(name, [member for member in members if member != name], bits, timeout, random, copies)
         self.ring = ring
         self.virtual = virtual

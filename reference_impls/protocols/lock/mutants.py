@@ -94,7 +94,8 @@ BUGS = by_name(
     ),
     Bug(
         Mutant(
-            "storage-forgets-token", "the largest token accepted survives a crash of the resource (Kleppmann 2016)",
+            "storage-forgets-token",
+            "the largest token accepted survives a crash of the resource (Kleppmann 2016)",
             FENCING,
         ),
         faults=("pause", "loss"),
@@ -118,7 +119,8 @@ BUGS = by_name(
     ),
     Bug(
         Mutant(
-            "failover-loses-lock", "a new leader knows the locks that its predecessor granted (Chubby, section 2.9)",
+            "failover-loses-lock",
+            "a new leader knows the locks that its predecessor granted (Chubby, section 2.9)",
             "lock.mutual-exclusion",
         ),
         LosesLocks,
@@ -126,7 +128,8 @@ BUGS = by_name(
     ),
     Bug(
         Mutant(
-            "failover-without-waiting", "a new leader waits until earlier leases have expired (Chubby, 2.9)",
+            "failover-without-waiting",
+            "a new leader waits until earlier leases have expired (Chubby, 2.9)",
             LEASES,
         ),
         DoesNotWait,
@@ -134,11 +137,12 @@ BUGS = by_name(
     ),
     Bug(
         Mutant(
-            "drifting-clock", "a client allows for clock drift (Gray & Cheriton)",
+            "drifting-clock",
+            "a client allows for clock drift (Gray & Cheriton)",
             LEASES,
         ),
         faults=("clock-drift", "pause"),
         workload=Locking(client=TrustsItsClock),
     ),
-)  # fmt: skip
+)
 """The bugs, by mutant name."""

@@ -148,55 +148,63 @@ BUGS = by_name(
         ("loss", "reordering"),
     ),
     Bug(
-        Mutant("apply-twice", "commands in the recovered state are not applied again (PMMC: perform)",
-               "smr.exactly-once"),
+        Mutant(
+            "apply-twice", "commands in the recovered state are not applied again (PMMC: perform)", "smr.exactly-once"
+        ),
         ApplyTwice,
         ("loss",),
         (RESTARTS,),
     ),
     Bug(
-        Mutant("forget-session", "a command chosen for two slots is executed once (PMMC: perform)",
-               "smr.exactly-once"),
+        Mutant("forget-session", "a command chosen for two slots is executed once (PMMC: perform)", "smr.exactly-once"),
         ForgetSession,
         ("loss", "partition"),
         (LEADERS,),
     ),
     Bug(
-        Mutant("non-deterministic", "the next state is a function of state and command (3; Schneider 1990)",
-               "smr.state"),
+        Mutant(
+            "non-deterministic", "the next state is a function of state and command (3; Schneider 1990)", "smr.state"
+        ),
         NonDeterministic,
     ),
     Bug(
-        Mutant("ignore-reports", "a new leader completes what acceptors report, and fills only gaps (3; 2.2, P2c)",
-               "paxos.value-choice"),
+        Mutant(
+            "ignore-reports",
+            "a new leader completes what acceptors report, and fills only gaps (3; 2.2, P2c)",
+            "paxos.value-choice",
+        ),
         IgnoreReports,
         ("loss", "partition"),
         (LEADERS,),
     ),
     Bug(
-        Mutant("forget-promise", "an acceptor remembers what it has promised even if it fails (2.5)",
-               "paxos.promise-monotonic"),
+        Mutant(
+            "forget-promise",
+            "an acceptor remembers what it has promised even if it fails (2.5)",
+            "paxos.promise-monotonic",
+        ),
         ForgetPromise,
         ("loss", "reordering", "partition"),
         (PROMISES, LEADERS),
     ),
     Bug(
-        Mutant("decide-alone", "a command is chosen when a majority of the acceptors has accepted it (2.2)",
-               "paxos.quorum"),
+        Mutant(
+            "decide-alone", "a command is chosen when a majority of the acceptors has accepted it (2.2)", "paxos.quorum"
+        ),
         DecideAlone,
         ("loss", "partition"),
     ),
     Bug(
-        Mutant("shifted-catch-up", "a replica learns for each slot the command chosen for it (3)",
-               "smr.slot-agreement"),
+        Mutant(
+            "shifted-catch-up", "a replica learns for each slot the command chosen for it (3)", "smr.slot-agreement"
+        ),
         ShiftedCatchUp,
         ("loss",),
     ),
     Bug(
-        Mutant("local-reads", "a read is given a slot, like any other command (3)",
-               "consistency.linearizable"),
+        Mutant("local-reads", "a read is given a slot, like any other command (3)", "consistency.linearizable"),
         LocalReads,
         ("partition", "loss"),
     ),
-)  # fmt: skip
+)
 """The bugs, by mutant name."""

@@ -103,40 +103,52 @@ BUGS = by_name(
         ("loss", "partition"),
     ),
     Bug(
-        Mutant("forget-promise", "an acceptor remembers what it has promised even if it fails (2.5)",
-               "paxos.promise-monotonic"),
+        Mutant(
+            "forget-promise",
+            "an acceptor remembers what it has promised even if it fails (2.5)",
+            "paxos.promise-monotonic",
+        ),
         ForgetPromise,
         ("reordering",),
         RESTARTS,
     ),
     Bug(
-        Mutant("reuse-ballot", "a proposer never reuses a proposal number, even after a restart (2.5)",
-               "paxos.unique-ballot"),
+        Mutant(
+            "reuse-ballot",
+            "a proposer never reuses a proposal number, even after a restart (2.5)",
+            "paxos.unique-ballot",
+        ),
         ReuseBallot,
         ("loss",),
         RESTARTS,
     ),
     Bug(
-        Mutant("small-quorum", "an accept request follows promises from a majority of the acceptors (2.2)",
-               "paxos.quorum"),
+        Mutant(
+            "small-quorum", "an accept request follows promises from a majority of the acceptors (2.2)", "paxos.quorum"
+        ),
         SmallQuorum,
         ("loss", "partition"),
     ),
     Bug(
-        Mutant("learn-from-one", "a value is chosen when a majority of the acceptors has accepted it (2.2)",
-               "paxos.quorum"),
+        Mutant(
+            "learn-from-one", "a value is chosen when a majority of the acceptors has accepted it (2.2)", "paxos.quorum"
+        ),
         LearnFromOne,
         ("loss", "partition"),
     ),
     Bug(
-        Mutant("accept-anything", "an acceptor accepts no proposal below what it has promised (2.2, P1a)",
-               "paxos.promise-monotonic"),
+        Mutant(
+            "accept-anything",
+            "an acceptor accepts no proposal below what it has promised (2.2, P1a)",
+            "paxos.promise-monotonic",
+        ),
         AcceptAnything,
         ("reordering", "loss"),
     ),
     Bug(
-        Mutant("shared-numbers", "different proposers choose their numbers from disjoint sets (2.5)",
-               "paxos.unique-ballot"),
+        Mutant(
+            "shared-numbers", "different proposers choose their numbers from disjoint sets (2.5)", "paxos.unique-ballot"
+        ),
         SharedNumbers,
         ("loss",),
     ),
@@ -144,5 +156,5 @@ BUGS = by_name(
         Mutant("invent-value", "only a value that has been proposed may be chosen (2.1)", "paxos.validity"),
         InventValue,
     ),
-)  # fmt: skip
+)
 """The bugs, by mutant name."""

@@ -132,9 +132,7 @@ class PaxosNode:
     def _next_ballot(self, instance: int) -> int:
         """Proposers use disjoint sets of numbers, and each number exceeds any that the proposer has tried (2.5)."""
         n = len(self.members)
-        highest = max(
-            self.tried.get(instance, 0), self.promised.get(instance, 0), self.highest_seen.get(instance, 0)
-        )  # fmt: skip
+        highest = max(self.tried.get(instance, 0), self.promised.get(instance, 0), self.highest_seen.get(instance, 0))
         return (highest // n + 1) * n + self.rank
 
     def _on_promise(self, sender: str, message: Promise) -> None:

@@ -80,9 +80,7 @@ class Replication(Server):
             previous = log.base
         elif previous > log.last_index or log.term_at(previous) != message.prev_log_term:  # 2
             self._record()
-            self._send(
-                sender, AppendEntriesResponse(self.term, False, hint=self._hint(previous), round=message.round)
-            )  # fmt: skip
+            self._send(sender, AppendEntriesResponse(self.term, False, hint=self._hint(previous), round=message.round))
             return
         self._store(previous, entries)  # 3 and 4
         match = previous + len(entries)

@@ -65,27 +65,46 @@ def _bug(name: str, variant: type, control: str, level: str, breaks: str, faults
 
 BUGS = by_name(
     _bug(
-        "lost-update", LostUpdate, "si", "snapshot",
+        "lost-update",
+        LostUpdate,
+        "si",
+        "snapshot",
         "of two concurrent writers of a key, only the first commits (Berenson et al. 1995, 4.2)",
     ),
     _bug(
-        "write-skew", WriteSkew, "ssi", "serializable",
+        "write-skew",
+        WriteSkew,
+        "ssi",
+        "serializable",
         "a transaction with read-write conflicts in both directions aborts (Cahill et al. 2008, 3)",
     ),
     _bug(
-        "read-uncommitted", ReadUncommitted, "2pl", "read-committed",
+        "read-uncommitted",
+        ReadUncommitted,
+        "2pl",
+        "read-committed",
         "a read waits for the exclusive lock of a writer (Eswaran et al. 1976, 2)",
     ),
     _bug(
-        "fractured-read", FracturedRead, "si", "read-atomic",
-        "a read from a snapshot waits for prepared writes (Peng & Dabek 2010, 2.2)", ("loss", "reordering"),
+        "fractured-read",
+        FracturedRead,
+        "si",
+        "read-atomic",
+        "a read from a snapshot waits for prepared writes (Peng & Dabek 2010, 2.2)",
+        ("loss", "reordering"),
     ),
     _bug(
-        "stale-snapshot", StaleSnapshot, "si", "strong-snapshot",
+        "stale-snapshot",
+        StaleSnapshot,
+        "si",
+        "strong-snapshot",
         "a transaction starts at a fresh timestamp from the oracle (Peng & Dabek 2010, 2.3)",
     ),
     _bug(
-        "phantom", Phantom, "2pl", "serializable",
+        "phantom",
+        Phantom,
+        "2pl",
+        "serializable",
         "a scan also locks the rows that do not exist (Eswaran et al. 1976, 3)",
     ),
-)  # fmt: skip
+)

@@ -129,8 +129,12 @@ def test_the_story_quotes_the_logs_and_the_witness_stays(tmp_path):
     result = tracekit.analyze(write(tmp_path, LATE))
     (violation,) = result.violations
     assert [step.source for step in violation.story] == [
-        "api.log:2", "api.log:4", "primary.log:4", "api.log:5", "replica-2.log:2"
-    ]  # fmt: skip
+        "api.log:2",
+        "api.log:4",
+        "primary.log:4",
+        "api.log:5",
+        "replica-2.log:2",
+    ]
     for step in violation.story:
         file, _, number = step.source.partition(":")
         assert step.logged == (tmp_path / file).read_text().splitlines()[int(number) - 1]

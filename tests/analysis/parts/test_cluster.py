@@ -34,9 +34,12 @@ def s3(history):
     """A bucket with the history in several files. Yields Arrow's file system."""
     with serve_s3() as endpoint:
         files = pyarrow.fs.S3FileSystem(
-            endpoint_override=endpoint, region="us-east-1", access_key="test", secret_key="test",
+            endpoint_override=endpoint,
+            region="us-east-1",
+            access_key="test",
+            secret_key="test",
             allow_bucket_creation=True,
-        )  # fmt: skip
+        )
         files.create_dir("bucket")
         table = pq.read_table(history)
         for number, start in enumerate(range(0, len(table), 15_000)):

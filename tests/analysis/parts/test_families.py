@@ -67,10 +67,13 @@ def test_recordings_that_lack_events(name):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "make",
-    [lambda seed: partition.trace(partition.run(seed, True)), lambda seed: trace_of(copies(seed, True)),
-     lambda seed: dht.trace(dht.run(seed, True), quiescent=True).declaring(True, None)],
+    [
+        lambda seed: partition.trace(partition.run(seed, True)),
+        lambda seed: trace_of(copies(seed, True)),
+        lambda seed: dht.trace(dht.run(seed, True), quiescent=True).declaring(True, None),
+    ],
     ids=["partition", "smr", "dht"],
-)  # fmt: skip
+)
 def test_random_runs_with_mistakes(make):
     pairs = [pair for seed in range(12) for pair in compared(make(seed), seed)]
     outcomes(pairs)
@@ -99,9 +102,10 @@ def ballot(instance, number=1):
     about = f"paxos.instance={instance} paxos.ballot={number}"
     id = 10 * instance
     return [
-        *both_ends("p", "a", "paxos.prepare", id, about), *both_ends("a", "p", "paxos.promise", id + 1, about),
+        *both_ends("p", "a", "paxos.prepare", id, about),
+        *both_ends("a", "p", "paxos.promise", id + 1, about),
         *both_ends("p", "a", "paxos.accept", id + 2, f"{about} paxos.value=v"),
-    ]  # fmt: skip
+    ]
 
 
 def test_a_promise_that_is_known_only_through_another_instance():
@@ -162,9 +166,10 @@ def transaction(txn, decision="commit"):
     return [
         f'c commit.begin {about} commit.participants=["p"]',
         *both_ends("c", "p", "commit.vote_request", 10 * txn, about),
-        f"p commit.prepared {about} commit.vote=yes", *both_ends("p", "c", "commit.vote", 10 * txn + 1, about),
+        f"p commit.prepared {about} commit.vote=yes",
+        *both_ends("p", "c", "commit.vote", 10 * txn + 1, about),
         f"c commit.decide {about} commit.decision={decision}",
-    ]  # fmt: skip
+    ]
 
 
 def test_a_vote_that_is_known_only_through_another_transaction():
@@ -240,9 +245,12 @@ def test_a_delivery_without_its_offset_may_be_about_any_partition():
 
 def test_a_node_stays_away_until_its_hosts_last_event():
     lines = [
-        "a dht.state dht.node=1 dht.successor=1 dht.status=member", "b dht.state dht.node=5 dht.status=left",
-        "a dht.lookup dht.call=1 dht.position=4", "a dht.found dht.call=1 dht.position=4 dht.owner=5", "b tick",
-    ]  # fmt: skip
+        "a dht.state dht.node=1 dht.successor=1 dht.status=member",
+        "b dht.state dht.node=5 dht.status=left",
+        "a dht.lookup dht.call=1 dht.position=4",
+        "a dht.found dht.call=1 dht.position=4 dht.owner=5",
+        "b tick",
+    ]
     assert verdicts(written(timed(lines)), "dht.lookup", 2) == "violated, violated"
 
 

@@ -262,10 +262,15 @@ def test_a_scratch_file_that_is_cut_off_is_an_error(recordings, monkeypatch, cap
     assert code == 2 and "scratch files cannot be read" in errors
 
 
-@pytest.mark.parametrize(("option", "message"), [
-    (["--max-memory", "2"], "a number and a unit"), (["--max-memory", "10MB"], "at least 350 MB"),
-    (["--engine", "spark"], "dask:tcp://HOST:PORT"), (["--horizon", "-1"], "negative"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("option", "message"),
+    [
+        (["--max-memory", "2"], "a number and a unit"),
+        (["--max-memory", "10MB"], "at least 350 MB"),
+        (["--engine", "spark"], "dask:tcp://HOST:PORT"),
+        (["--horizon", "-1"], "negative"),
+    ],
+)
 def test_a_wrong_option_says_what_is_expected(option, message, capsys):
     with pytest.raises(SystemExit) as ended:
         main(["analyze", "raft-figure8", *option])

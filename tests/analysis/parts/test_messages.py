@@ -152,9 +152,14 @@ def test_a_vector_that_knows_too_much_before_the_first_message():
 @pytest.mark.parametrize("check", ["clock.lamport", "clock.vector"])
 @pytest.mark.parametrize(
     ("still", "expected"),
-    [(range(120), "holds, holds"), (range(60, 120), "unknown, unknown"), (range(95, 120), "violated, unknown"),
-     (range(70, 71), "violated, violated"), ([10, *range(30, 120)], ", unknown")],
-)  # fmt: skip
+    [
+        (range(120), "holds, holds"),
+        (range(60, 120), "unknown, unknown"),
+        (range(95, 120), "violated, unknown"),
+        (range(70, 71), "violated, violated"),
+        ([10, *range(30, 120)], ", unknown"),
+    ],
+)
 def test_which_events_tick_must_not_change_between_windows(check, still, expected):
     lines = [line for number in range(10) for line in (message(number)[0], *["a internal"] * 10, message(number)[1])]
     trace = written(stamped(lines, lambda number, line: number in still and "internal" in line), complete=True)
@@ -243,9 +248,13 @@ SNAPSHOTS = [*INIT, *(line for id in (1, 2, 3, 4) for line in (*snapshot(id), *m
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("more", "expected"),
-    [([], "holds, holds"), (["a snapshot.record snapshot.id=1"], "violated, unknown"),
-     (["a snapshot.record snapshot.id=4"], "violated, violated"), (message(9, "b", "a"), "unknown, unknown")],
-)  # fmt: skip
+    [
+        ([], "holds, holds"),
+        (["a snapshot.record snapshot.id=1"], "violated, unknown"),
+        (["a snapshot.record snapshot.id=4"], "violated, violated"),
+        (message(9, "b", "a"), "unknown, unknown"),
+    ],
+)
 def test_events_about_snapshots_that_are_over(more, expected):
     assert verdicts(written([*SNAPSHOTS, *more]), "snapshot.chandy-lamport", 4) == expected
 
@@ -260,10 +269,12 @@ def test_finished_snapshots_are_forgotten():
 
 def test_a_red_message_at_the_end_of_a_window():
     lines = [
-        *INIT, "a snapshot.record snapshot.id=1", *(f"{line} snapshot.color=1" for line in message(1)),
+        *INIT,
+        "a snapshot.record snapshot.id=1",
+        *(f"{line} snapshot.color=1" for line in message(1)),
         "b snapshot.record snapshot.id=1 snapshot.before_receive=true",
         "b snapshot.channel_state snapshot.id=1 snapshot.channel_from=a snapshot.messages=[]",
-    ]  # fmt: skip
+    ]
     assert verdicts(written(lines), "snapshot.lai-yang", 5) == "holds, holds"
     lines[5] = lines[5].replace("true", "false")
     assert verdicts(written(lines), "snapshot.lai-yang", 5) == "violated, violated"

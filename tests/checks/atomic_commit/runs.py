@@ -12,8 +12,12 @@ from tracekit.trace.trace import Trace
 
 Row = dict[str, Any]
 NAMES = ("a", "b", "c")
-SAID = {"yes": {"message_vote": "yes"}, "no": {"message_vote": "no"},
-        "commit": {"message_decision": "commit"}, "abort": {"message_decision": "abort"}}  # fmt: skip
+SAID = {
+    "yes": {"message_vote": "yes"},
+    "no": {"message_vote": "no"},
+    "commit": {"message_decision": "commit"},
+    "abort": {"message_decision": "abort"},
+}
 """Messages that say more than their name."""
 
 

@@ -73,13 +73,20 @@ def test_the_logs_of_coordinator_and_participant_may_both_end_before_a_vote() ->
     ("protocol", "left_out", "check", "words"),
     [
         ("two-phase-commit", [("n3", "commit.vote", "receive")], "validity", "whether n3 knew the vote of"),
-        ("three-phase-commit", [("n2", "commit.pre_commit", "receive"), ("n1", "commit.pre_commit_ack", "receive"),
-                                ("n3", "commit.pre_commit_ack", "receive")], "pre-commit",
-         "the pre-commit of n2 may be missing"),
+        (
+            "three-phase-commit",
+            [
+                ("n2", "commit.pre_commit", "receive"),
+                ("n1", "commit.pre_commit_ack", "receive"),
+                ("n3", "commit.pre_commit_ack", "receive"),
+            ],
+            "pre-commit",
+            "the pre-commit of n2 may be missing",
+        ),
         ("three-phase-commit", [("n1", "commit.pre_commit_ack", "receive")], "pre-commit", "whether n1 knew the pre-"),
         ("two-phase-commit", [("n1", "commit.decide", "internal")], "termination", "(first: n1:"),
     ],
-)  # fmt: skip
+)
 def test_the_reason_names_the_process_that_leaves_something_out(
     protocol: str, left_out: list[Part], check: str, words: str
 ) -> None:

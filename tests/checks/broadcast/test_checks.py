@@ -44,8 +44,13 @@ def test_only_a_restart_excuses_a_second_delivery() -> None:
 
 
 def test_an_order_that_changes_with_a_restart() -> None:
-    rows = [row("a", "deliver", 1), row("a", "deliver", 2), row("a", "restart", kind="restart"),
-            row("a", "deliver", 2), row("a", "deliver", 1)]  # fmt: skip
+    rows = [
+        row("a", "deliver", 1),
+        row("a", "deliver", 2),
+        row("a", "restart", kind="restart"),
+        row("a", "deliver", 2),
+        row("a", "deliver", 1),
+    ]
     (found,) = check(trace(rows), "total-order").violations
     assert found.summary.startswith("a delivered 1 before 2, but after a restart it delivered 2 before 1.")
 

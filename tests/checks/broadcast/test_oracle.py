@@ -27,5 +27,8 @@ def test_the_runs_break_every_rule() -> None:
         check(trace(run(seed, mistakes=True)), name) for seed in range(60) for name in ("integrity", "total-order")
     ]
     assert {violation.anomaly for result in found for violation in result.violations} == {
-        "delivered-again", "delivered-before-broadcast", "never-broadcast", "delivered-in-another-order",
-    }  # fmt: skip
+        "delivered-again",
+        "delivered-before-broadcast",
+        "never-broadcast",
+        "delivered-in-another-order",
+    }

@@ -372,9 +372,12 @@ def test_all_are_counted_and_twenty_listed() -> None:
 def test_an_error_tells_its_source_its_rule_and_what_was_expected() -> None:
     rows = [{**r, "source": "a.log", "line": 10 + i} for i, r in enumerate(stamps("a", 1, 2, 3, 4, 5, 3))]
     assert run(rows, "clock.lamport").violations[0].facts == {
-        "rule": "a process's clock never decreases", "recorded": 3, "expected": "at least 6",
-        "at": "a.log:15", "consequences": 0,
-    }  # fmt: skip
+        "rule": "a process's clock never decreases",
+        "recorded": 3,
+        "expected": "at least 6",
+        "at": "a.log:15",
+        "consequences": 0,
+    }
 
 
 def off(rows: list[Row], process: str, own: int, lamport: int) -> list[Row]:

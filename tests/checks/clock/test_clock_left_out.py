@@ -46,9 +46,12 @@ def test_any_events_of_a_plain_log_left_out(
     skew = Run(bounds={"skew_ns": 0})
     kept = [{**row, "time_ns": time} for time, row in enumerate(stamped) if draw.random() < share]
     for check, *fields in (
-        ("clock.lamport", "lamport", "message"), ("clock.vector", "vclock", "message"), ("clock.vector", "vclock"),
-        ("clock.vector", "vclock", "lamport", "message"), ("clock.physical", "vclock", "time_ns"),
-    ):  # fmt: skip
+        ("clock.lamport", "lamport", "message"),
+        ("clock.vector", "vclock", "message"),
+        ("clock.vector", "vclock"),
+        ("clock.vector", "vclock", "lamport", "message"),
+        ("clock.physical", "vclock", "time_ns"),
+    ):
         only = [{k: v for k, v in row.items() if k in ("process", "kind", *fields)} for row in kept]
         if only:
             assert run(with_seq(only) if numbered else only, check, skew).verdict is not Verdict.VIOLATED

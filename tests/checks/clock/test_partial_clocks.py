@@ -31,12 +31,13 @@ def verdict(rows: list[Row], check: str) -> Verdict:
         [event("a", "internal", [1, 0], seq=0), event("a", "internal", [3, 0], seq=2)],
         [event("a", "send", message=1), event("b", "receive", [1, 1], message=1)],
         [
-            event("a", "send", [1, 0], message=1), event("a", "send", [2, 0], message=1),
+            event("a", "send", [1, 0], message=1),
+            event("a", "send", [2, 0], message=1),
             event("b", "receive", [2, 1], message=1),
         ],
     ],
     ids=["no timestamp", "gap in seq", "send without", "second copy"],
-)  # fmt: skip
+)
 def test_unrecorded_timestamps_excuse_a_vector(rows: list[Row]) -> None:
     assert verdict(rows, "clock.vector") is Verdict.HOLDS
 

@@ -68,9 +68,11 @@ def test_a_history_in_which_nobody_was_answered_is_no_pass() -> None:
 def test_a_read_may_see_the_older_of_two_overlapping_writes() -> None:
     """Found in a recording of a real store: the read of 145 overlaps the write of 146 that a later read sees."""
     history = [
-        Op("write", 145, None, "ok", 68877, 69990), Op("write", 146, None, "ok", 69814, 70397),
-        Op("read", None, 145, "ok", 69078, 70295), Op("read", None, 146, "ok", 70400, 70500),
-    ]  # fmt: skip
+        Op("write", 145, None, "ok", 68877, 69990),
+        Op("write", 146, None, "ok", 69814, 70397),
+        Op("read", None, 145, "ok", 69078, 70295),
+        Op("read", None, 146, "ok", 70400, 70500),
+    ]
     assert judge(trace_of(history), "register").verdict is Verdict.HOLDS
     later = [*history, Op("read", None, 145, "ok", 70600, 70700)]
     assert judge(trace_of(later), "register").verdict is Verdict.VIOLATED

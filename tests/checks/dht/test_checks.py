@@ -157,13 +157,16 @@ def test_moved_keys_are_measured_against_their_even_share() -> None:
     puts = [{"process": "n0", "name": "dht.put", "dht.key": f"k{i}", "dht.replicas": 1} for i in range(5)]
     keys = [{"dht.key": f"k{i}", "dht.position": 50} for i in range(5)]
     calls = [
-        row for i in range(60) for row in (
+        row
+        for i in range(60)
+        for row in (
             state("n1", 101 + i, 200),
             {"process": "n0", "name": "dht.rebalance", "dht.call": i},
             *({"process": "n1", "name": "dht.store", "dht.call": i, **key} for key in keys),
-            state("n1", 101 + i, 200), state("n1", 101 + i, **{"dht.status": "left"}),
+            state("n1", 101 + i, 200),
+            state("n1", 101 + i, **{"dht.status": "left"}),
         )
-    ]  # fmt: skip
+    ]
     for i, row in enumerate([*first, *puts, *calls, *first]):
         builder.add({"kind": "internal", "index": i, **row})
     result = check(builder.build(), "movement")

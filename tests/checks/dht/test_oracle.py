@@ -19,8 +19,9 @@ def transfers(rows: list[oracle.Row]) -> int:
     nodes = oracle.nodes_of(rows)
     last = {
         (row["dht.call"], row["process"], bisect_left(nodes, row["dht.position"])): i
-        for i, row in enumerate(rows) if row["name"] == "dht.store" and "dht.call" in row
-    }  # fmt: skip
+        for i, row in enumerate(rows)
+        if row["name"] == "dht.store" and "dht.call" in row
+    }
     return len(wrong.intersection(last.values()))
 
 

@@ -78,9 +78,12 @@ def test_a_holder_that_is_granted_the_lock_again() -> None:
 
 def test_a_grant_beside_a_later_one_of_its_holder_is_compared_with_what_came_before_both() -> None:
     rows = [
-        grant("s", "a", 1), *message("s", "t", 1), over("s", "a", 1), grant("s", "b", 2),
+        grant("s", "a", 1),
+        *message("s", "t", 1),
+        over("s", "a", 1),
+        grant("s", "b", 2),
         grant("t", "b", 3),
-    ]  # fmt: skip
+    ]
     assert check(rows, "mutual-exclusion").verdict is Verdict.UNKNOWN
     assert check(in_order(rows), "mutual-exclusion").verdict is Verdict.HOLDS
 
@@ -97,9 +100,11 @@ def test_clocks_that_put_two_grants_the_wrong_way_round() -> None:
 
 def test_the_skew_of_clocks() -> None:
     rows = [
-        grant("s", "a", 1, time_ns=0), grant("t", "b", 2, time_ns=5 * MS),
-        over("s", "a", 1, time_ns=8 * MS), over("t", "b", 2, time_ns=20 * MS),
-    ]  # fmt: skip
+        grant("s", "a", 1, time_ns=0),
+        grant("t", "b", 2, time_ns=5 * MS),
+        over("s", "a", 1, time_ns=8 * MS),
+        over("t", "b", 2, time_ns=20 * MS),
+    ]
     assumed = check(rows, "mutual-exclusion")
     assert assumed.violations[0].facts["excused_by_skew_ns"] == 3 * MS
     assert "assumed" in assumed.rests_on[0]
@@ -257,8 +262,12 @@ def test_operations_that_release_what_another_client_has() -> None:
 
 
 def test_timestamps() -> None:
-    rows = [event("a", "grant", timestamp=3), event("a", "release", timestamp=3), *message("a", "b", 1),
-            event("b", "grant", timestamp=2)]  # fmt: skip
+    rows = [
+        event("a", "grant", timestamp=3),
+        event("a", "release", timestamp=3),
+        *message("a", "b", 1),
+        event("b", "grant", timestamp=2),
+    ]
     found = check(rows, "timestamp-order")
     assert anomalies(found) == ["granted-out-of-order"]
     assert found.violations[0].facts["timestamps"] == [3, 2]
@@ -325,8 +334,13 @@ def test_a_holder_that_falls_silent_may_have_crashed() -> None:
 
 
 def test_a_client_that_crashed_has_no_lock() -> None:
-    rows = [op("a", "invoke", "acquire", 1), op("a", "ok", "acquire", 1), {"process": "a", "kind": "crash"},
-            op("b", "invoke", "acquire", 1), op("b", "ok", "acquire", 1)]  # fmt: skip
+    rows = [
+        op("a", "invoke", "acquire", 1),
+        op("a", "ok", "acquire", 1),
+        {"process": "a", "kind": "crash"},
+        op("b", "invoke", "acquire", 1),
+        op("b", "ok", "acquire", 1),
+    ]
     assert check(in_order(rows), "mutual-exclusion").verdict is Verdict.HOLDS
     assert check(in_order([*rows[:2], *rows[3:]]), "mutual-exclusion").verdict is Verdict.VIOLATED
     late = [*rows[:2], *rows[3:], rows[2]]

@@ -65,9 +65,13 @@ def test_an_operation_has_the_mode_of_its_request(mode: str, expected: str) -> N
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "line",
-    ["ts={} worker=w{} event=lock_{} lock=index mode={}", "{} INFO [worker-{}] {} {} lock on index",
-     "ts={0} worker=w{1} msg={3}_lock_{2} lock=index", "{} INFO [worker-{}] {} lock index for {}"],
-)  # fmt: skip
+    [
+        "ts={} worker=w{} event=lock_{} lock=index mode={}",
+        "{} INFO [worker-{}] {} {} lock on index",
+        "ts={0} worker=w{1} msg={3}_lock_{2} lock=index",
+        "{} INFO [worker-{}] {} lock index for {}",
+    ],
+)
 @pytest.mark.parametrize(("mode", "expected"), [("read", "exit 0"), ("write", "exit 1")])
 def test_drafts(line: str, mode: str, expected: str) -> None:
     steps = [(who, verb, how) for verb in ("acquired", "released") for who, how in ((1, "read"), (2, mode))]

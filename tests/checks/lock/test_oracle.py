@@ -31,10 +31,15 @@ def decisions(draw: st.DrawFn, most: int = 6) -> list[Row]:
             rows.append({"process": server, "kind": "send", "message": sent, "peer": other})
             rows.append({"process": other, "kind": "receive", "message": sent, "peer": server})
             continue
-        rows.append({
-            "process": server, "kind": "internal", "name": f"lock.{name}",
-            "lock.holder": draw(st.sampled_from(CLIENTS[:2])), "lock.token": draw(st.integers(1, 3)),
-        })  # fmt: skip
+        rows.append(
+            {
+                "process": server,
+                "kind": "internal",
+                "name": f"lock.{name}",
+                "lock.holder": draw(st.sampled_from(CLIENTS[:2])),
+                "lock.token": draw(st.integers(1, 3)),
+            }
+        )
     return with_seq(rows)
 
 
@@ -90,9 +95,9 @@ def test_tokens_grow(rows: list[Row]) -> None:
 @given(st.lists(st.tuples(st.sampled_from(["s", "t"]), st.integers(1, 4)), max_size=8))
 @examples(100)
 def test_accepted_tokens(writes: list[tuple[str, int]]) -> None:
-    rows: list[Row] = with_seq([
-        {"process": p, "kind": "internal", "name": "lock.accept", "lock.token": token} for p, token in writes
-    ])  # fmt: skip
+    rows: list[Row] = with_seq(
+        [{"process": p, "kind": "internal", "name": "lock.accept", "lock.token": token} for p, token in writes]
+    )
     found = str(check(rows, "fencing").verdict)
     if rows:
         assert found == ("violated" if oracle.older_accepted(rows) else "holds")

@@ -104,8 +104,9 @@ class Machine:
         getattr(self, f"on_{message['name']}")(process, message, fields, mistake)
 
     def receive(self, process: str, message: Row, **state: Any) -> None:
-        self.record(process, "receive", message["name"], message["fields"], message=message["id"],
-                    peer=message["from"], **state)  # fmt: skip
+        self.record(
+            process, "receive", message["name"], message["fields"], message=message["id"], peer=message["from"], **state
+        )
 
     def on_prepare(self, process: str, message: Row, fields: Row, mistake: bool) -> None:
         key = (process, fields.get("paxos.instance"))

@@ -107,8 +107,9 @@ def test_a_value_put_forward_for_another_instance_is_not_enough() -> None:
 
 
 def test_a_promise_broken_and_a_promise_lowered() -> None:
-    (broken,) = check(trace_of([promises("a", 7), row("a", "restart", "restart"), accepts("a", 5, "x")]),
-                      "promise-monotonic").violations  # fmt: skip
+    (broken,) = check(
+        trace_of([promises("a", 7), row("a", "restart", "restart"), accepts("a", 5, "x")]), "promise-monotonic"
+    ).violations
     assert broken.anomaly == "promise-broken"
     assert broken.summary == (
         "a had promised ballot 7, and then accepted the proposal of ballot 5. A promise rules out all lower ballots. "
@@ -128,24 +129,36 @@ def test_a_promise_for_all_instances_binds_each() -> None:
 
 
 def test_state_that_is_only_repeated_is_no_new_acceptance() -> None:
-    rows = [accepts("a", 5, "x"), promises("a", 7, accepted_ballot=5, accepted_value="x"),
-            row("a", "prepare", "receive", promised=7, accepted_ballot=5, accepted_value="x")]  # fmt: skip
+    rows = [
+        accepts("a", 5, "x"),
+        promises("a", 7, accepted_ballot=5, accepted_value="x"),
+        row("a", "prepare", "receive", promised=7, accepted_ballot=5, accepted_value="x"),
+    ]
     assert check(trace_of(rows), "promise-monotonic").verdict is Verdict.HOLDS
 
 
 @pytest.mark.parametrize(
     ("rows", "anomaly"),
     [
-        ([row("a", "accept", "send", ballot=4, value=v, message=i) for i, v in enumerate("xy")],
-         "ballot-with-two-values"),
+        (
+            [row("a", "accept", "send", ballot=4, value=v, message=i) for i, v in enumerate("xy")],
+            "ballot-with-two-values",
+        ),
         ([row(p, "prepare", "send", ballot=4, message=i) for i, p in enumerate("ab")], "ballot-of-two-proposers"),
-        ([row("a", "start_ballot", ballot=4), row("a", "restart", "restart"), row("a", "start_ballot", ballot=4)],
-         "ballot-begun-twice"),
-        ([row("a", "submit", instance=1, value="x"), row("a", "start_ballot", ballot=4),
-          row("b", "accept", "send", instance=1, ballot=4, value="x", message=1)],
-         "ballot-of-two-proposers"),
+        (
+            [row("a", "start_ballot", ballot=4), row("a", "restart", "restart"), row("a", "start_ballot", ballot=4)],
+            "ballot-begun-twice",
+        ),
+        (
+            [
+                row("a", "submit", instance=1, value="x"),
+                row("a", "start_ballot", ballot=4),
+                row("b", "accept", "send", instance=1, ballot=4, value="x", message=1),
+            ],
+            "ballot-of-two-proposers",
+        ),
     ],
-)  # fmt: skip
+)
 def test_a_number_used_twice(rows: list[Row], anomaly: str) -> None:
     (found,) = check(trace_of(rows), "unique-ballot").violations
     assert found.anomaly == anomaly
@@ -201,8 +214,13 @@ def test_a_quorum_by_one_recorders_order() -> None:
 
 
 def test_a_request_before_the_promises_of_a_majority() -> None:
-    rows = [*ACCEPTORS, *(promises(name, 0) for name in "abc"), row("a", "promise", ballot=1, promised=1),
-            row("a", "accept", "send", ballot=1, value="x", message=1), promises("b", 1)]  # fmt: skip
+    rows = [
+        *ACCEPTORS,
+        *(promises(name, 0) for name in "abc"),
+        row("a", "promise", ballot=1, promised=1),
+        row("a", "accept", "send", ballot=1, value="x", message=1),
+        promises("b", 1),
+    ]
     assert check(trace_of(indexed(rows)), "quorum").verdict is Verdict.UNKNOWN, "the end of c may be missing"
     (found,) = check(trace_of(indexed([*rows, promises("c", 2)])), "quorum").violations
     assert found.anomaly == "proposed-without-quorum"
@@ -259,9 +277,10 @@ EXTREMES = (-(2**63), -1, 0, 2**31, 2**62, 2**63 - 1)
 def event(draw: random.Random) -> Row:
     """A row of drawn fields, each with a drawn value or absent."""
     fields = {
-        "process": draw.choice(("a", "b", "c", "nemesis")), "kind": draw.choice(KINDS),
+        "process": draw.choice(("a", "b", "c", "nemesis")),
+        "kind": draw.choice(KINDS),
         "name": f"paxos.{draw.choice(NAMES)}",
-    }  # fmt: skip
+    }
     maybe = {
         f"paxos.{name}": draw.choice(EXTREMES) if draw.random() < 0.2 else draw.randrange(4)
         for name in ("ballot", "promised", "accepted_ballot", "last_ballot")
@@ -314,9 +333,14 @@ def test_a_proposer_need_not_record_its_own_steps() -> None:
 
 IN_INSTANCE = [
     {**row, "paxos.instance": 1}
-    for row in (accepts("a", 5, "x"), accepts("b", 6, "y"), accepts("c", 7, "x"), row("d", "accept", "send", ballot=8,
-                value="y", message=1, peer="b"), accepts("b", 0, "y"))
-]  # fmt: skip
+    for row in (
+        accepts("a", 5, "x"),
+        accepts("b", 6, "y"),
+        accepts("c", 7, "x"),
+        row("d", "accept", "send", ballot=8, value="y", message=1, peer="b"),
+        accepts("b", 0, "y"),
+    )
+]
 """A run of Paxos: of b and c, and of a and c, x is left to ballot 8; of a and b it is y."""
 
 

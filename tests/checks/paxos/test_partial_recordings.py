@@ -21,9 +21,11 @@ PROTOCOLS = st.sampled_from(["paxos", "multi-paxos"])
 SINGLE_ROWS = {"paxos.quorum", "paxos.validity"}
 """Checks whose pages say that a single event left out looks as if it had not happened."""
 MUTANTS = [
-    (name, mutant.name) for name in ("paxos", "multi-paxos") for mutant in protocols()[name].mutants
+    (name, mutant.name)
+    for name in ("paxos", "multi-paxos")
+    for mutant in protocols()[name].mutants
     if mutant.caught_by.startswith("paxos")
-]  # fmt: skip
+]
 
 
 @examples(40)

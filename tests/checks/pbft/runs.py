@@ -89,10 +89,19 @@ def new_view(draw: Random, name: str, sender: str | None) -> Row:
     prepared = [(draw.randrange(1, 5), draw.randrange(2), draw.choice("ab")) for _ in range(draw.randrange(4))]
     new = {n: draw.choice("ab?") for n in range(2, 5) if draw.random() < 0.7}
     return row(
-        name, "new_view", "receive" if sender else "send", sender or "n3", view=1, stable=1, signers=signers(draw),
-        prepared_sequences=[n for n, _, _ in prepared], prepared_views=[v for _, v, _ in prepared],
-        prepared_digests=[d for _, _, d in prepared], new_sequences=list(new), new_digests=list(new.values()),
-    )  # fmt: skip
+        name,
+        "new_view",
+        "receive" if sender else "send",
+        sender or "n3",
+        view=1,
+        stable=1,
+        signers=signers(draw),
+        prepared_sequences=[n for n, _, _ in prepared],
+        prepared_views=[v for _, v, _ in prepared],
+        prepared_digests=[d for _, _, d in prepared],
+        new_sequences=list(new),
+        new_digests=list(new.values()),
+    )
 
 
 def trace(rows: list[Row], **run: Any) -> Trace:

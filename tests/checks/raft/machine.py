@@ -222,9 +222,10 @@ class Machine:
     def advance(self, p: Process, which: int, mistake: bool) -> None:
         """Commits the largest index that the rules allow, or one drawn."""
         allowed = [
-            i for i in range(p.commit + 1, len(p.log) + 1)
+            i
+            for i in range(p.commit + 1, len(p.log) + 1)
             if p.log[i - 1][0] == p.term and self.agree(p, {p.name} | {n for n, s in p.stored.items() if s >= i})
-        ]  # fmt: skip
+        ]
         goal = which % (len(p.log) + 1) if mistake else max(allowed, default=p.commit)
         if goal != p.commit:
             p.commit = goal

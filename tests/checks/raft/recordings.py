@@ -26,9 +26,11 @@ ETCD_MESSAGES = {
     "MsgHeartbeatResp": "append_entries_response",
 }  # fmt: skip
 PYSYNCOBJ_MESSAGES = {
-    "request_vote": "request_vote", "response_vote": "request_vote_response", "append_entries": "append_entries",
+    "request_vote": "request_vote",
+    "response_vote": "request_vote_response",
+    "append_entries": "append_entries",
     "next_node_idx": "append_entries_response",
-}  # fmt: skip
+}
 
 
 def etcd(path: Path) -> Trace:
@@ -84,6 +86,9 @@ def pysyncobj(path: Path) -> Trace:
 def _row(name: str, process: str, path: Path, line: int) -> dict[str, Any]:
     words = {"append": "state"}.get(name, name)
     return {
-        "process": process, "kind": KINDS.get(name, "internal"), "name": f"raft.{words}",
-        "source": path.name, "line": line,
-    }  # fmt: skip
+        "process": process,
+        "kind": KINDS.get(name, "internal"),
+        "name": f"raft.{words}",
+        "source": path.name,
+        "line": line,
+    }

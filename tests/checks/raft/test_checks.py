@@ -103,9 +103,12 @@ def test_figure_8() -> None:
         "Only entries of the leader's own term may be committed that way."
     )
     assert [e.text for e in violation.events] == [
-        "appends entry 1 of term 2", "stores entry 1 of term 2", "leads term 4",
-        "stores entry 1 of term 2: n1, n2 and n3 have it", "commits entry 1 of term 2",
-    ]  # fmt: skip
+        "appends entry 1 of term 2",
+        "stores entry 1 of term 2",
+        "leads term 4",
+        "stores entry 1 of term 2: n1, n2 and n3 have it",
+        "commits entry 1 of term 2",
+    ]
     assert "n5's log ended in term 3" in violation.damage
     assert "n2, n3 and n4 could still elect n5" in violation.damage
     assert events.check("commit-quorum").verdict is Verdict.HOLDS
@@ -435,10 +438,14 @@ def test_committed_entries_stand_for_applied_ones() -> None:
 
 def test_quorums_of_joint_consensus() -> None:
     joint = Configuration((0, 1, 2), (3, 4, 5))
-    holds = np.array([
-        [YES, YES, NO, YES, YES, NO], [YES, YES, YES, YES, NO, NO], [YES, YES, NO, YES, MAYBE, NO],
-        [YES, NO, NO, YES, MAYBE, MAYBE],
-    ])  # fmt: skip
+    holds = np.array(
+        [
+            [YES, YES, NO, YES, YES, NO],
+            [YES, YES, YES, YES, NO, NO],
+            [YES, YES, NO, YES, MAYBE, NO],
+            [YES, NO, NO, YES, MAYBE, MAYBE],
+        ]
+    )
     assert joint.quorum(holds).tolist() == [YES, NO, MAYBE, NO]
     assert Configuration(()).quorum(holds).tolist() == [MAYBE] * 4
 

@@ -132,24 +132,36 @@ LOGS = {
 }  # fmt: skip
 
 MEMBERS = {
-    "what a leader applied was committed": ("configuration-change", HOLDS, """
+    "what a leader applied was committed": (
+        "configuration-change",
+        HOLDS,
+        """
         a raft.init                  raft.term=0 raft.role=follower raft.voters=["a"] raft.commit=0
         a raft.become_leader         raft.term=1 raft.log_from=1 raft.entry_terms=[1] raft.entry_configurations=[""]
         a raft.apply                 raft.apply_index=1
         a raft.change_configuration  raft.log_from=2 raft.entry_terms=[1] raft.entry_configurations=["a b"]
         a raft.apply                 raft.apply_index=2
         a raft.change_configuration  raft.log_from=3 raft.entry_terms=[1] raft.entry_configurations=["a b c"]
-    """),
-    "the log with which a recording begins changes nothing": ("configuration-change", NOT_APPLICABLE, """
+    """,
+    ),
+    "the log with which a recording begins changes nothing": (
+        "configuration-change",
+        NOT_APPLICABLE,
+        """
         a raft.state  raft.term=3 raft.role=leader raft.voters=["a","b"] raft.commit=2 \
                       raft.log_from=1 raft.entry_terms=[3,3] raft.entry_configurations=["a","a b"]
-    """),
-    "a leader of which no commit is recorded": ("configuration-change", UNKNOWN, """
+    """,
+    ),
+    "a leader of which no commit is recorded": (
+        "configuration-change",
+        UNKNOWN,
+        """
         a raft.init                  raft.term=0 raft.role=follower raft.voters=["a","b"] raft.commit=0
         a raft.become_leader         raft.term=1 raft.log_from=1 raft.entry_terms=[1] raft.entry_configurations=[""]
         a raft.change_configuration  raft.log_from=2 raft.entry_terms=[1] raft.entry_configurations=["a b c"]
-    """),
-}  # fmt: skip
+    """,
+    ),
+}
 CASES = ELECTIONS | LOGS | MEMBERS
 
 

@@ -21,9 +21,10 @@ EXTREMES = (-(2**63), -1, 0, 2**31, 2**62, 2**63 - 1)
 def event(draw: random.Random) -> dict[str, Any]:
     """A row of drawn fields, each with a drawn value or absent."""
     row: dict[str, Any] = {
-        "process": draw.choice(("a", "b", "c", "nemesis")), "kind": draw.choice(KINDS),
+        "process": draw.choice(("a", "b", "c", "nemesis")),
+        "kind": draw.choice(KINDS),
         "name": f"raft.{draw.choice(NAMES)}",
-    }  # fmt: skip
+    }
     for name in NUMBERS:
         if draw.random() < 0.4:
             row[f"raft.{name}"] = draw.choice(EXTREMES) if draw.random() < 0.1 else draw.randrange(5)

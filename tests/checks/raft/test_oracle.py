@@ -30,9 +30,10 @@ def results(trace: Trace) -> dict[str, CheckResult]:
     execution = Execution(trace)
     return {
         name: checks()[name].run(execution, Options())
-        if checks()[name].applies(execution) else CheckResult(applicable=False)
+        if checks()[name].applies(execution)
+        else CheckResult(applicable=False)
         for name in RAFT
-    }  # fmt: skip
+    }
 
 
 def open_questions(run: oracle.Run) -> frozenset[str]:

@@ -97,8 +97,11 @@ def test_the_same_thing_twice_is_the_same_to_the_letter(tmp_path: Path) -> None:
     asked = [span(1, "server", 0, 50), ask(2, "a"), ask(3, "b"), ask(4, "c", failed=True), ask(5, "c")]
     assert measured(tmp_path, asked)["repeated"].facts == {"repeated": 0}
     assert measured(tmp_path, [*asked, ask(6, "a")])["repeated"].facts == {
-        "repeated": 1, "requests": 1, "most": 2, "first": "a:1",
-    }  # fmt: skip
+        "repeated": 1,
+        "requests": 1,
+        "most": 2,
+        "first": "a:1",
+    }
 
 
 def test_clocks_that_differ_are_told_and_not_corrected(tmp_path: Path) -> None:
@@ -121,9 +124,12 @@ def test_work_that_outlasts_its_request_is_not_part_of_its_duration(tmp_path: Pa
 
 def test_a_timeout_shows_what_the_server_was_doing(tmp_path: Path) -> None:
     spans = [
-        span(1, "server", 0, 110, failed=True), span(2, "client", 5, 105, 1, failed=True),
-        span(3, "server", 10, 900, 2, "b"), span(4, "internal", 15, 800, 3, "b"), span(5, "internal", 800, 890, 3, "b"),
-    ]  # fmt: skip
+        span(1, "server", 0, 110, failed=True),
+        span(2, "client", 5, 105, 1, failed=True),
+        span(3, "server", 10, 900, 2, "b"),
+        span(4, "internal", 15, 800, 3, "b"),
+        span(5, "internal", 800, 890, 3, "b"),
+    ]
     (story,) = measured(tmp_path, spans)["failures"].suspected
     assert [bar["own"] // 10**6 for bar in story.moment["spans"]] == [10, 5, 5, 90]
     assert story.summary.endswith(f"Trace id: {1:032x}")

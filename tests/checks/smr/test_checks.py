@@ -39,8 +39,9 @@ def test_two_commands_at_one_index() -> None:
         found.summary
         == "a and b applied different commands at index 1: x and y. All replicas must apply the same command there."
     )
-    (again,) = check(trace_of([apply("a", 1, "x"), row("a", "smr.restart", "restart"), apply("a", 1, "y")]),
-                     "slot-agreement").violations  # fmt: skip
+    (again,) = check(
+        trace_of([apply("a", 1, "x"), row("a", "smr.restart", "restart"), apply("a", 1, "y")]), "slot-agreement"
+    ).violations
     assert "at two different times" in again.summary
     liar = trace_of([apply("a", 1, "x"), apply("b", 1, "y"), apply("c", 1, "x")], byzantine=("b",))
     assert check(liar, "slot-agreement").verdict is Verdict.HOLDS
@@ -48,9 +49,13 @@ def test_two_commands_at_one_index() -> None:
 
 @pytest.mark.parametrize(
     ("indices", "anomaly", "words"),
-    [((1, 3), "applied-too-early", "without command 2"), ((1, 4), "applied-too-early", "without commands 2 to 3"),
-     ((1, 1), "applied-again", "included commands up to 1"), ((1, 2, 1), "applied-again", "up to 2")],
-)  # fmt: skip
+    [
+        ((1, 3), "applied-too-early", "without command 2"),
+        ((1, 4), "applied-too-early", "without commands 2 to 3"),
+        ((1, 1), "applied-again", "included commands up to 1"),
+        ((1, 2, 1), "applied-again", "up to 2"),
+    ],
+)
 def test_a_command_out_of_order(indices: tuple[int, ...], anomaly: str, words: str) -> None:
     (found,) = check(trace_of([apply("a", i) for i in indices]), "prefix").violations
     assert found.anomaly == anomaly
@@ -120,8 +125,12 @@ def test_what_was_set_aside_may_excuse_what_rests_on_order() -> None:
     rows = [apply("a", 1, "x", request="r", state="1"), apply("a", 1, "y", request="r", state="2")]
     trace = replace(trace_of(rows), set_aside=SetAsides.of([SetAside("x:3", "no kind")]))
     verdicts = {name: result.verdict for name, result in results(trace).items()}
-    assert verdicts == {"smr.slot-agreement": Verdict.VIOLATED, "smr.state": Verdict.VIOLATED,
-                        "smr.prefix": Verdict.UNKNOWN, "smr.exactly-once": Verdict.UNKNOWN}  # fmt: skip
+    assert verdicts == {
+        "smr.slot-agreement": Verdict.VIOLATED,
+        "smr.state": Verdict.VIOLATED,
+        "smr.prefix": Verdict.UNKNOWN,
+        "smr.exactly-once": Verdict.UNKNOWN,
+    }
 
 
 EXTREMES = (-(2**63), -1, 0, 2**62, 2**63 - 1)
@@ -135,9 +144,13 @@ def test_any_events(seed: int) -> None:
     for _ in range(30):
         builder = TraceBuilder()
         for _ in range(draw.randrange(1, 40)):
-            maybe = {"smr.index": draw.choice(EXTREMES) if draw.random() < 0.3 else draw.randrange(4),
-                     "smr.command": draw.choice("xy"), "smr.request": draw.choice("rs"), "smr.state": draw.choice("pq"),
-                     "smr.executed": draw.random() < 0.5}  # fmt: skip
+            maybe = {
+                "smr.index": draw.choice(EXTREMES) if draw.random() < 0.3 else draw.randrange(4),
+                "smr.command": draw.choice("xy"),
+                "smr.request": draw.choice("rs"),
+                "smr.state": draw.choice("pq"),
+                "smr.executed": draw.random() < 0.5,
+            }
             kind = draw.choice(("internal", "restart", "crash", "fault", "send"))
             fields = {name: value for name, value in maybe.items() if draw.random() < 0.6}
             builder.add({"process": draw.choice(("a", "b", "nemesis")), "kind": kind, "name": "smr.apply", **fields})
@@ -172,14 +185,19 @@ def test_first_commands_alone_are_told_not_to_suffice() -> None:
 
 def test_machines_are_judged_each_for_itself() -> None:
     """Two shards, with copies at two processes; a crash is one of both."""
-    rows = [apply(p, i, f"{m}{i}", machine=m, state=f"{m}{i}", request=f"{m}{i}")
-            for p in "ab" for i in (1, 2) for m in "xy"]  # fmt: skip
+    rows = [
+        apply(p, i, f"{m}{i}", machine=m, state=f"{m}{i}", request=f"{m}{i}")
+        for p in "ab"
+        for i in (1, 2)
+        for m in "xy"
+    ]
     rows += [row("a", "raft.crash", "crash"), row("a", "raft.restart", "restart")]
     rows += [apply("a", i, f"{m}{i}", machine=m, state=f"{m}{i}", request=f"{m}{i}") for m in "yx" for i in (1, 2)]
     for name in ("slot-agreement", "prefix", "state", "exactly-once"):
         assert check(trace_of(rows), name).verdict is Verdict.HOLDS, name
-    (found,) = check(trace_of([*rows, apply("b", 3, "k", machine="x"), apply("a", 3, "l", machine="x")]),
-                     "slot-agreement").violations  # fmt: skip
+    (found,) = check(
+        trace_of([*rows, apply("b", 3, "k", machine="x"), apply("a", 3, "l", machine="x")]), "slot-agreement"
+    ).violations
     assert "applied different commands at index 3 of machine x: k and l" in found.summary
     assert check(trace_of([*rows, apply("b", 4, machine="x")]), "prefix").violations_total == 1
     assert check(trace_of([*rows, apply("b", 3, machine="x", request="x1")]), "exactly-once").violations_total == 1

@@ -41,8 +41,9 @@ def copies(seed: int, mistakes: bool) -> list[Row]:
     def tell(process: str, name: str, kind: str = "internal", **fields: Any) -> None:
         index, done = states[process]
         told = {"smr.index": index, "smr.state": " ".join(done), **fields}
-        rows.append({"process": process, "kind": kind, "name": f"smr.{name}"}
-                    | {k: v for k, v in told.items() if v is not None})  # fmt: skip
+        rows.append(
+            {"process": process, "kind": kind, "name": f"smr.{name}"} | {k: v for k, v in told.items() if v is not None}
+        )
 
     for name in states:
         tell(name, "init")

@@ -266,12 +266,22 @@ def test_lai_yang_cannot_judge_without_colours_or_numbers() -> None:
 def test_fields_of_wrong_types_do_not_crash(name: str) -> None:
     rows = [
         {
-            "process": "a", "kind": kind, "name": f"snapshot.{what}", "snapshot.id": 1.5, "snapshot.value": "much",
-            "snapshot.total": [1], "snapshot.outgoing": "b", "snapshot.channel_from": 3, "snapshot.messages": "m",
-            "snapshot.item": True, "snapshot.color": "red", "snapshot.before_receive": 1,
+            "process": "a",
+            "kind": kind,
+            "name": f"snapshot.{what}",
+            "snapshot.id": 1.5,
+            "snapshot.value": "much",
+            "snapshot.total": [1],
+            "snapshot.outgoing": "b",
+            "snapshot.channel_from": 3,
+            "snapshot.messages": "m",
+            "snapshot.item": True,
+            "snapshot.color": "red",
+            "snapshot.before_receive": 1,
         }
-        for what in ("record", "marker", "channel_state") for kind in ("internal", "send", "receive")
-    ]  # fmt: skip
+        for what in ("record", "marker", "channel_state")
+        for kind in ("internal", "send", "receive")
+    ]
     assert judge(rows, name).verdict is Verdict.UNKNOWN
     assert judge([{**row, "snapshot.id": 1} for row in rows], name).verdict is Verdict.UNKNOWN
 

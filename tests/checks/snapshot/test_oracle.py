@@ -25,13 +25,24 @@ COMMON = {
     "phantom-message-in-channel", "inconsistent-cut", "total-not-conserved",
 }  # fmt: skip
 CODES = {
-    "snapshot.chandy-lamport": COMMON | {
-        "marker-before-recording", "two-markers", "marker-not-sent", "message-before-marker", "recorded-late",
-        "never-recorded", "marker-lost", "message-lost", "marker-overtook-message", "message-overtook-marker",
-        "first-channel-not-empty", "channel-closed-early", "channel-out-of-order",
+    "snapshot.chandy-lamport": COMMON
+    | {
+        "marker-before-recording",
+        "two-markers",
+        "marker-not-sent",
+        "message-before-marker",
+        "recorded-late",
+        "never-recorded",
+        "marker-lost",
+        "message-lost",
+        "marker-overtook-message",
+        "message-overtook-marker",
+        "first-channel-not-empty",
+        "channel-closed-early",
+        "channel-out-of-order",
     },
     "snapshot.lai-yang": COMMON | {"white-after-recording", "red-before-recording", "red-message-taken-white"},
-}  # fmt: skip
+}
 
 
 def judged(name: str, seed: int) -> tuple[CheckResult, oracle.Broken, bool] | None:

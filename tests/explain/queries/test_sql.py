@@ -71,8 +71,11 @@ def test_what_is_not_known_is_null() -> None:
 @pytest.mark.slow
 def test_views() -> None:
     assert rows(RUN, "select sender, receiver, send, receive from messages") == [
-        ("h:1", "b", "h:1:0", "b:0"), ("h:1", "c", "h:1:0", "c:0"), ("b", "c", "b:1", None), ("d", "c", None, "c:1"),
-    ]  # fmt: skip
+        ("h:1", "b", "h:1:0", "b:0"),
+        ("h:1", "c", "h:1:0", "c:0"),
+        ("b", "c", "b:1", None),
+        ("d", "c", None, "c:1"),
+    ]
     assert rows(RUN, "select event, event_ from EVENTS limit 1") == [("h:1:0", "of its own")]
     assert len(rows(RUN, "show tables")) == 5
     assert rows([("a", "put", "x", 1, 0, None), ("b", "get", "x", 1, 2, 5)], "from operations") == [

@@ -129,10 +129,17 @@ def test_a_model_of_the_users_must_be_given_again(stale: str, capsys: pytest.Cap
 @pytest.mark.parametrize("ending", ["jsonl", "parquet", "csv"])
 def test_nothing_leaks_from_an_anonymous_excerpt(ending: str, tmp_path: Path) -> None:
     declared = Run(
-        "SECRET", "SECRET", "SECRET", 424242, "SECRET", model='kv:initial="SECRET-0"', other={"SECRET": "SECRET"},
-        clocks=dict.fromkeys(("SECRET-a", "SECRET-b"), "SECRET-clock"), bounds={"SECRET": 1},
+        "SECRET",
+        "SECRET",
+        "SECRET",
+        424242,
+        "SECRET",
+        model='kv:initial="SECRET-0"',
+        other={"SECRET": "SECRET"},
+        clocks=dict.fromkeys(("SECRET-a", "SECRET-b"), "SECRET-clock"),
+        bounds={"SECRET": 1},
         broken_assumptions=("SECRET",),
-    )  # fmt: skip
+    )
     builder = TraceBuilder(run=declared)
     values = ['{"SECRET":[424242,42.4242]}', '"SECRET-2"']
     calls = [("a", "write", values[0]), ("a", "write", values[1]), ("b", "read", values[0])]
@@ -211,9 +218,12 @@ def test_the_command_writes_nothing_that_it_should_not(stale: str, capsys: pytes
     before = Path(stale).read_bytes()
     Path("link.parquet").symlink_to(stale)
     for output, more, error in (
-        (stale, (), "TK305"), ("link.parquet", (), "TK305"), ("small.edn", (), "TK304"),
-        ("small.jsonl", ("--skew", "1s"), "nothing to shrink"), ("no/small.jsonl", (), "TK109"),
-    ):  # fmt: skip
+        (stale, (), "TK305"),
+        ("link.parquet", (), "TK305"),
+        ("small.edn", (), "TK304"),
+        ("small.jsonl", ("--skew", "1s"), "nothing to shrink"),
+        ("no/small.jsonl", (), "TK109"),
+    ):
         code, text = run(capsys, "shrink", stale, "-o", output, *more)
         assert code == 2 and error in text
     with pytest.raises(TracekitError, match="TK305"):

@@ -17,10 +17,16 @@ NOW = 1_772_700_000_000
 def grants():
     steps = [("a", "grant", 900), ("a", "release", 900), ("b", "grant", 400), ("b", "release", 400)]
     return [
-        {"process": who, "kind": "internal", "name": f"lock.{what}", "lock.name": "l", "lock.token": NOW + token,
-         "time_ns": NOW * 10**6 + k}
+        {
+            "process": who,
+            "kind": "internal",
+            "name": f"lock.{what}",
+            "lock.name": "l",
+            "lock.token": NOW + token,
+            "time_ns": NOW * 10**6 + k,
+        }
         for k, (who, what, token) in enumerate(steps)
-    ]  # fmt: skip
+    ]
 
 
 def message(sent, received):

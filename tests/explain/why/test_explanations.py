@@ -232,9 +232,12 @@ def test_sentences_about_transactions_are_true(workload: str) -> None:
 
 
 STALE = [
-    ("a", "write", "x", 1, 0, 10), ("a", "write", "x", 2, 20, 30), ("b", "read", "x", 1, 40, 50),
-    ("c", "read", "x", 1, 60, 70), ("a", "read", "x", 2, 80, 90),
-]  # fmt: skip
+    ("a", "write", "x", 1, 0, 10),
+    ("a", "write", "x", 2, 20, 30),
+    ("b", "read", "x", 1, 40, 50),
+    ("c", "read", "x", 1, 60, 70),
+    ("a", "read", "x", 2, 80, 90),
+]
 
 
 def test_every_stale_read_shows_its_finding_although_the_result_lists_one() -> None:

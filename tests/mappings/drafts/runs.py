@@ -29,9 +29,16 @@ class Network:
         self.vector[p][p] += 1
         ms = 7 * len(self.events) + self.random.randrange(5)
         event = SimpleNamespace(
-            **dict.fromkeys(("peer", "id", "send", "what", "amount", "balance")) | fields, p=p, kind=kind,
-            lamport=self.lamport[p], vector=list(self.vector[p]), before=before, was=was, seq=self.vector[p][p], ms=ms,
-        )  # fmt: skip
+            **dict.fromkeys(("peer", "id", "send", "what", "amount", "balance")) | fields,
+            p=p,
+            kind=kind,
+            lamport=self.lamport[p],
+            vector=list(self.vector[p]),
+            before=before,
+            was=was,
+            seq=self.vector[p][p],
+            ms=ms,
+        )
         self.events.append(event)
         return event
 
@@ -147,10 +154,18 @@ def store(seed, bug):
             written[key].append(100 + len(calls))
         stale = pending and not writes and len(calls) > 12 and len(written[key]) > 1
         pending = pending and not stale
-        calls.append(SimpleNamespace(
-            p=dice.randrange(N), replica=dice.randrange(N), writes=writes, key=key, value=written[key][-1 - stale],
-            ms=ms, took=dice.randint(2, 9), id=len(calls) + 1,
-        ))  # fmt: skip
+        calls.append(
+            SimpleNamespace(
+                p=dice.randrange(N),
+                replica=dice.randrange(N),
+                writes=writes,
+                key=key,
+                value=written[key][-1 - stale],
+                ms=ms,
+                took=dice.randint(2, 9),
+                id=len(calls) + 1,
+            )
+        )
     return calls
 
 

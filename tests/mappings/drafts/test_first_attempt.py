@@ -145,9 +145,11 @@ def test_paths_into_lists_of_any_shape() -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("begins", "ends"),
-    [('["become leader"] [component=election]', '["retire from leader"] [component=election]'),
-     ("job 4711 active", "job 4711 completed")],
-)  # fmt: skip
+    [
+        ('["become leader"] [component=election]', '["retire from leader"] [component=election]'),
+        ("job 4711 active", "job 4711 completed"),
+    ],
+)
 def test_two_at_once_in_other_words(begins: str, ends: str) -> None:
     for t, name in enumerate("ab"):
         Path(name).write_text(f"[{iso(t)}] [INFO] {begins}\n[{iso(t + 5)}] [INFO] {ends}\n")

@@ -52,9 +52,14 @@ def test_a_log_of_chatter_alone_does_not_stop_a_run() -> None:
 @pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "printed",
-    ["got VoteResponse { term: 3, vote_granted: true, to: 2 }", "peer PeerState(state=LEADER, term=3)",
-     'cluster view {"state":"leader","term":3}', "dump [state=LEADER term=3]", "seen status(role=leader, term=3)"],
-)  # fmt: skip
+    [
+        "got VoteResponse { term: 3, vote_granted: true, to: 2 }",
+        "peer PeerState(state=LEADER, term=3)",
+        'cluster view {"state":"leader","term":3}',
+        "dump [state=LEADER term=3]",
+        "seen status(role=leader, term=3)",
+    ],
+)
 def test_printed_structures_say_nothing(printed: str) -> None:
     assert "exit 1" not in infer([*ELECTION, f"{iso(3)} [n2] {printed}"])
 

@@ -20,18 +20,29 @@ from tracekit.mappings.drafts.infer import draft
 from tracekit.mappings.mapped import read_mapped
 
 STALE = [
-    ("a", "set", "x", 1, 100, 120), ("b", "get", "x", 1, 130, 150),
-    ("a", "set", "x", 2, 160, 180), ("b", "get", "x", 1, 200, 220),
-]  # fmt: skip
+    ("a", "set", "x", 1, 100, 120),
+    ("b", "get", "x", 1, 130, 150),
+    ("a", "set", "x", 2, 160, 180),
+    ("b", "get", "x", 1, 200, 220),
+]
 """Client, call, key, value, start, end: the last read returns what was overwritten before it began."""
 TABLE = "client,operation,key,value,start_ms,end_ms\n" + "".join(",".join(map(str, row)) + "\n" for row in STALE)
 SERVICE = "".join(
-    json.dumps({
-        "ts": 1797519142 + end / 1000, "took_ms": end - start, "user": who, "method": "PUT" if f == "set" else "GET",
-        "path": key, "status": 200, "body": value if f == "set" else None, "reply": value if f == "get" else None,
-    }) + "\n"
+    json.dumps(
+        {
+            "ts": 1797519142 + end / 1000,
+            "took_ms": end - start,
+            "user": who,
+            "method": "PUT" if f == "set" else "GET",
+            "path": key,
+            "status": 200,
+            "body": value if f == "set" else None,
+            "reply": value if f == "get" else None,
+        }
+    )
+    + "\n"
     for who, f, key, value, start, end in STALE
-)  # fmt: skip
+)
 REQUESTS = "".join(
     json.dumps({"t": at, "session": who, "request_id": f"r-{start}", "phase": phase, "cmd": f, "key": key, "value": v})
     + "\n"
@@ -59,10 +70,19 @@ ASTRAY = "".join(
 
 
 ARGUMENTS = "".join(
-    json.dumps({"worker": who, "call": f, "args": [key, value][: 2 if f == "set" else 1], "started_at": start / 1000,
-                "finished_at": end / 1000, "result": value if f == "get" else "OK"}) + "\n"
+    json.dumps(
+        {
+            "worker": who,
+            "call": f,
+            "args": [key, value][: 2 if f == "set" else 1],
+            "started_at": start / 1000,
+            "finished_at": end / 1000,
+            "result": value if f == "get" else "OK",
+        }
+    )
+    + "\n"
     for who, f, key, value, start, end in STALE
-)  # fmt: skip
+)
 QUEUE = "".join(
     json.dumps({"time_us": 10 * k, "took_us": 2, "worker": who, "op": op, "item": item}) + "\n"
     for k, (who, op, item) in enumerate([("a", "offer", 1), ("a", "offer", 2), ("b", "poll", 2), ("b", "poll", 1)], 1)
@@ -74,8 +94,12 @@ STUDENTS = """\
 008421 LEAD S1 Achieved majority for T1 (2), converting to Leader
 009100 LEAD S2 Achieved majority for T1 (2), converting to Leader
 """
-HELD = [("10:00:01", "w1", "acquired"), ("10:00:03", "w2", "acquired"), ("10:00:05", "w1", "released"),
-        ("10:00:07", "w2", "released")]  # fmt: skip
+HELD = [
+    ("10:00:01", "w1", "acquired"),
+    ("10:00:03", "w2", "acquired"),
+    ("10:00:05", "w1", "released"),
+    ("10:00:07", "w2", "released"),
+]
 SERVER = "".join(
     json.dumps({"node": "s", "action": what.upper(), "lock": "l", "client": w}) + "\n" for _, w, what in HELD
 )
@@ -92,27 +116,52 @@ DECISIONS = "".join(
 )
 CHATTER = "".join(
     f"[2026-01-01T10:00:00.{k:03d}] [{who}] DEBUG {what}\n"
-    for k, (who, what) in enumerate([
-        ("n1", "Sent message id=17 to n2"), ("n2", "Received message id=17 from n1"),
-        ("n3", "Received message id=17 from n1"),
-    ])
-)  # fmt: skip
+    for k, (who, what) in enumerate(
+        [
+            ("n1", "Sent message id=17 to n2"),
+            ("n2", "Received message id=17 from n1"),
+            ("n3", "Received message id=17 from n1"),
+        ]
+    )
+)
 ENDS = [("a", "rpc_sent", "b"), ("b", "rpc_received", "a"), ("c", "rpc_received", "a")]
 NESTED = "".join(
-    json.dumps({"@timestamp": f"2026-01-01T10:00:0{k}Z", "service": {"node": {"name": who}}, "event": {"action": what},
-                "rpc": {"id": 1, "peer": peer}}) + "\n"
+    json.dumps(
+        {
+            "@timestamp": f"2026-01-01T10:00:0{k}Z",
+            "service": {"node": {"name": who}},
+            "event": {"action": what},
+            "rpc": {"id": 1, "peer": peer},
+        }
+    )
+    + "\n"
     for k, (who, what, peer) in enumerate(ENDS)
-)  # fmt: skip
+)
 QUOTED = TABLE.replace("x,1", '"a, b",1').replace("x,2", '"a, b",2')
-PORCUPINE = json.dumps([
-    {"ClientId": who, "Input": {"Op": f, "Key": key, "Value": value if f == "set" else 0}, "Call": start,
-     "Output": {"Value": value if f == "get" else 0}, "Return": end} for who, f, key, value, start, end in STALE
-])  # fmt: skip
+PORCUPINE = json.dumps(
+    [
+        {
+            "ClientId": who,
+            "Input": {"Op": f, "Key": key, "Value": value if f == "set" else 0},
+            "Call": start,
+            "Output": {"Value": value if f == "get" else 0},
+            "Return": end,
+        }
+        for who, f, key, value, start, end in STALE
+    ]
+)
 SPANS = "".join(
-    json.dumps({"name": f"db {f}", "startTimeUnixNano": start, "endTimeUnixNano": end,
-                "attributes": {"peer.client": who, "db.key": key, "db.value": value}}) + "\n"
+    json.dumps(
+        {
+            "name": f"db {f}",
+            "startTimeUnixNano": start,
+            "endTimeUnixNano": end,
+            "attributes": {"peer.client": who, "db.key": key, "db.value": value},
+        }
+    )
+    + "\n"
     for who, f, key, value, start, end in STALE
-)  # fmt: skip
+)
 PHASES = "".join(
     f"t={at} client={who} op={f} key={key} {f'val={value} ' if f == 'set' or phase == 'res' else ''}phase={phase}\n"
     for who, f, key, value, start, end in STALE
@@ -126,9 +175,14 @@ PRINTED = "".join(
 )
 TASKS = "".join(
     json.dumps({"at_ms": at, "worker": who, "event": what, "task_id": f"t{task}"}) + "\n"
-    for at, who, what, task in [(1, "web", "publish", 1), (2, "web", "publish", 2), (5, "w1", "consume", 1),
-                                (6, "w2", "consume", 2), (9, "w1", "consume", 2)]
-)  # fmt: skip
+    for at, who, what, task in [
+        (1, "web", "publish", 1),
+        (2, "web", "publish", 2),
+        (5, "w1", "consume", 1),
+        (6, "w2", "consume", 2),
+        (9, "w1", "consume", 2),
+    ]
+)
 HOMEWORK = """\
 P1 (1, 0) send m1 to P2
 P2 (0, 1) internal
@@ -136,10 +190,15 @@ P2 (0, 2) recv m1 from P1
 """
 STREAM = "".join(
     f"2026-12-17 10:00:0{k},5 INFO [{who}] {what} record topic=t partition={part} offset=7\n"
-    for k, (who, what, part) in enumerate([
-        ("reader-1", "received", 0), ("writer-1", "sent", 0), ("writer-1", "sent", 1), ("reader-1", "received", 1),
-    ])
-)  # fmt: skip
+    for k, (who, what, part) in enumerate(
+        [
+            ("reader-1", "received", 0),
+            ("writer-1", "sent", 0),
+            ("writer-1", "sent", 1),
+            ("reader-1", "received", 1),
+        ]
+    )
+)
 SUBJECTS = """\
 2026/12/17 10:00:00 INFO: 8e9e05c5 became candidate at term 4
 2026/12/17 10:00:00 INFO: 8e9e05c5 [logterm: 3] sent vote request to 91bc3c39 at term 4
@@ -149,8 +208,9 @@ SUBJECTS = """\
 """
 COMPOSE = "".join(
     f"kv{n}-1  | 10:00:0{n}.5 INFO {what}\n"
-    for n in (1, 2) for what in ("election won: term=4 votes=2", "entering leader state", "elections are over")
-)  # fmt: skip
+    for n in (1, 2)
+    for what in ("election won: term=4 votes=2", "entering leader state", "elections are over")
+)
 CLIENTS = """\
 [2026-12-17 10:00:00.120] client-1: lock orders not acquired, trying again
 [2026-12-17 10:00:01.123] client-1: acquired the lock orders for 10 s
@@ -188,18 +248,26 @@ POOLS = "".join(
 )
 KEYED = "".join(
     f"2026-12-17T10:00:0{k}Z INFO {who} - {what} lock; Lock [lockKey={key}]\n"
-    for k, (who, what, key) in enumerate([
-        ("app-1", "Acquired", "bills"), ("app-2", "Acquired", "{other}"), ("app-1", "Released", "bills"),
-        ("app-2", "Released", "{other}"),
-    ])
-)  # fmt: skip
+    for k, (who, what, key) in enumerate(
+        [
+            ("app-1", "Acquired", "bills"),
+            ("app-2", "Acquired", "{other}"),
+            ("app-1", "Released", "bills"),
+            ("app-2", "Released", "{other}"),
+        ]
+    )
+)
 RUNS = "".join(
     f"[2026-12-17 10:00:0{k},5: INFO/MainProcess] {who} Task mail.send[{job}] {what}\n"
-    for k, (who, what, job) in enumerate([
-        ("w-1", "received", "{0}"), ("w-2", "received", "{1}"), ("w-1", "succeeded in 2s", "{0}"),
-        ("w-2", "succeeded in 2s", "{1}"),
-    ])
-)  # fmt: skip
+    for k, (who, what, job) in enumerate(
+        [
+            ("w-1", "received", "{0}"),
+            ("w-2", "received", "{1}"),
+            ("w-1", "succeeded in 2s", "{0}"),
+            ("w-2", "succeeded in 2s", "{1}"),
+        ]
+    )
+)
 STANDBY = """\
 10:00:00.1 web-1 Entering MASTER STATE
 10:00:00.2 web-2 Entering BACKUP STATE
@@ -337,27 +405,43 @@ def test_a_draft_leads_to_the_right_verdict(tmp_path: Path, log: str, kind: str,
 
 
 @pytest.mark.sweep(quick=2)
-@pytest.mark.parametrize("log", [
-    "".join(f'{{"node":"1","role":"{role}","term":{term},"vote":{vote}}}\n'
-            for role, term, vote in (("leader", 1, 1), ("follower", 2, 0), ("follower", 2, 5))),
-    "".join(f'{{"node":"{n}","msg":"{n} elected leader c at term 3"}}\n' for n in "abc")
-    + '{"node":"c","msg":"became leader at term 3"}\n',
-    '{"node":"a","role":"leader","msg":{"term":1}}\n{"node":"b","role":"leader","msg":{"term":1}}\n',
-    "5 w1: acquired lock 'a'\n6 w2: acquired lock 'b'\n7 w1: released lock 'a'\n",
-    "5 w1: acquired lock in 3 ms\n6 w1: released lock\n7 w2: acquired lock in 2 ms\n",
-    "".join(f"{k} c{k % 2} put x {k}\n{k}.5 c{1 - k % 2} get x -> {k - k % 2}\n" for k in range(1, 5)),
-    "INFO:sent message 5 to n2\nINFO:received message 5 from n1\n",
-    '{"at":1,"node":"a","goal":"leader","epoch":7}\n{"at":2,"node":"b","goal":"leader","epoch":7}\n',
-    SYSLOG.replace("{other}", "VI_2"),
-    MOVED,
-    KEYED.replace("{other}", "mails"),
-    RUNS.replace("{0}", "17").replace("{1}", "17"),
-    BROKER.replace("confirmed,bills,{kept}", "closed,bills,"),
-], ids=["a vote for nobody", "what others say of a leader", "what a message says", "two locks", "no name of a lock",
-        "calls whose beginning nobody logged", "nobody says who", "a leader that is no role",
+@pytest.mark.parametrize(
+    "log",
+    [
+        "".join(
+            f'{{"node":"1","role":"{role}","term":{term},"vote":{vote}}}\n'
+            for role, term, vote in (("leader", 1, 1), ("follower", 2, 0), ("follower", 2, 5))
+        ),
+        "".join(f'{{"node":"{n}","msg":"{n} elected leader c at term 3"}}\n' for n in "abc")
+        + '{"node":"c","msg":"became leader at term 3"}\n',
+        '{"node":"a","role":"leader","msg":{"term":1}}\n{"node":"b","role":"leader","msg":{"term":1}}\n',
+        "5 w1: acquired lock 'a'\n6 w2: acquired lock 'b'\n7 w1: released lock 'a'\n",
+        "5 w1: acquired lock in 3 ms\n6 w1: released lock\n7 w2: acquired lock in 2 ms\n",
+        "".join(f"{k} c{k % 2} put x {k}\n{k}.5 c{1 - k % 2} get x -> {k - k % 2}\n" for k in range(1, 5)),
+        "INFO:sent message 5 to n2\nINFO:received message 5 from n1\n",
+        '{"at":1,"node":"a","goal":"leader","epoch":7}\n{"at":2,"node":"b","goal":"leader","epoch":7}\n',
+        SYSLOG.replace("{other}", "VI_2"),
+        MOVED,
+        KEYED.replace("{other}", "mails"),
+        RUNS.replace("{0}", "17").replace("{1}", "17"),
+        BROKER.replace("confirmed,bills,{kept}", "closed,bills,"),
+    ],
+    ids=[
+        "a vote for nobody",
+        "what others say of a leader",
+        "what a message says",
+        "two locks",
+        "no name of a lock",
+        "calls whose beginning nobody logged",
+        "nobody says who",
+        "a leader that is no role",
         "masters of two instances",
-        "a thread's number is no term", "keys of two locks",
-        "workers that count their own jobs", "a message that no broker confirmed"])  # fmt: skip
+        "a thread's number is no term",
+        "keys of two locks",
+        "workers that count their own jobs",
+        "a message that no broker confirmed",
+    ],
+)
 def test_a_draft_raises_no_alarm_over_what_a_log_does_not_say(tmp_path: Path, log: str) -> None:
     (tmp_path / "some.log").write_text(log)
     (tmp_path / "some.toml").write_text(draft([tmp_path / "some.log"]).text)
@@ -377,16 +461,25 @@ def test_a_log_of_partitions_with_their_consumers(tmp_path: Path) -> None:
     """What was appended and never came out is found, though the words are the log's own."""
     rows = [("w", "produced", 1), ("w", "produced", 2), ("c", "assigned", None), ("c", "consumed", 1),
             ("w", "produced", 3), ("c", "consumed", 3), ("c", "revoked", None)]  # fmt: skip
-    (tmp_path / "p.jsonl").write_text("".join(
-        json.dumps({"ts": f"2026-12-17T10:00:0{k}Z", "client": who, "event": what, "topic": "t", "partition": 0}
-                   | ({} if offset is None else {"offset": offset, "value": f"v{offset}"})) + "\n"
-        for k, (who, what, offset) in enumerate(rows)
-    ))  # fmt: skip
+    (tmp_path / "p.jsonl").write_text(
+        "".join(
+            json.dumps(
+                {"ts": f"2026-12-17T10:00:0{k}Z", "client": who, "event": what, "topic": "t", "partition": 0}
+                | ({} if offset is None else {"offset": offset, "value": f"v{offset}"})
+            )
+            + "\n"
+            for k, (who, what, offset) in enumerate(rows)
+        )
+    )
     (tmp_path / "p.toml").write_text(draft([tmp_path / "p.jsonl"]).text)
     (trace,) = read_mapped(tmp_path / "p.jsonl", tmp_path / "p.toml")
     verdicts = {result.check: result.verdict for result in analyze(Execution(trace)).required}
-    assert verdicts == {"partition.durability": "violated", "partition.one-record": "holds",
-                        "partition.order": "holds", "partition.ownership": "holds"}  # fmt: skip
+    assert verdicts == {
+        "partition.durability": "violated",
+        "partition.one-record": "holds",
+        "partition.order": "holds",
+        "partition.ownership": "holds",
+    }
 
 
 def test_commands_without_answers_decide_nothing(tmp_path: Path) -> None:

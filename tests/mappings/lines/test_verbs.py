@@ -9,8 +9,12 @@ from tests.mappings.lines.support import HOLDS, LEADER, UNKNOWN, VIOLATED, analy
 VOTE = "votes for {candidate} in {term} => vote"
 LOCK = ("{process} enters => grant", "{process} leaves => release")
 COMMIT = ("{txn} yes => prepared", "{txn} no => refused?", "{txn} commit => committed", "{txn} abort => aborted?")
-CALLS = ("{process} put {value} => call f=write", "{process} get => call f=read", "{process} got {value} => ok",
-         "{process} done => ok")  # fmt: skip
+CALLS = (
+    "{process} put {value} => call f=write",
+    "{process} get => call f=read",
+    "{process} got {value} => ok",
+    "{process} done => ok",
+)
 MARKERS = ("saves {value} => record total=200", "marks => send-marker", "marked by {peer} => receive-marker")
 PAYMENTS = ("pays {peer} {value} => send", "gets {value} from {peer} => receive")
 BANK = {

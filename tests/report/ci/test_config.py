@@ -14,7 +14,9 @@ from tracekit.inputs.paths import matches
 def test_later_sections_win_and_a_run_gets_the_checks_of_all_its_files(monkeypatch: pytest.MonkeyPatch) -> None:
     Path("tracekit.toml").unlink()
     write("sub/pyproject.toml", "[tool.other")
-    write("pyproject.toml", """[tool.tracekit]
+    write(
+        "pyproject.toml",
+        """[tool.tracekit]
         check = "raft"
         skew = "1s"
         assume.channels.fifo = true
@@ -22,7 +24,8 @@ def test_later_sections_win_and_a_run_gets_the_checks_of_all_its_files(monkeypat
         paths = "sub/b*"
         check = "clock"
         skew = "2s"
-        assume.channels.reliable = true""")  # fmt: skip
+        assume.channels.reliable = true""",
+    )
     monkeypatch.chdir("sub")
     a, b, both = (find_config().settings(*files) for files in ("a", "b", "ab"))
     assert (a.check, b.check, both.check) == (("raft",), ("clock",), ("raft", "clock"))
@@ -49,8 +52,11 @@ def test_an_assumption_is_checked_and_stated() -> None:
 
 def test_logs_with_different_mappings_are_one_run(monkeypatch: pytest.MonkeyPatch) -> None:
     write("node.toml", '[event]\nprocess = "who"\nkind = "k"\nname = "what"\n"raft.term" = "t"')
-    write("tracekit.toml", f"""check = "{SAFETY}"
-        overrides = [{{paths = "runs/one", join = true}}, {{paths = "**/b.*", from = "node.toml"}}]""")  # fmt: skip
+    write(
+        "tracekit.toml",
+        f"""check = "{SAFETY}"
+        overrides = [{{paths = "runs/one", join = true}}, {{paths = "**/b.*", from = "node.toml"}}]""",
+    )
     log("runs/one/a.jsonl", leader("a"))
     log("runs/one/b.jsonl", {"who": "b", "k": "internal", "what": "raft.become_leader", "t": 1})
     log("runs/two.jsonl", *GOOD)

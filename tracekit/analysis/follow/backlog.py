@@ -299,7 +299,9 @@ def _doubt_earlier_links(sample: Trace, earlier: Trace, meanings: Meanings) -> T
 def _refuse_moved_times(joined: Trace, logs: Sequence[Log]) -> None:
     if has_moved_times(joined, [log.sample for log in logs]):
         raise TracekitError(
-            "TK346", "these logs cannot be followed together", at=", ".join(log.name for log in logs),
+            "TK346",
+            "these logs cannot be followed together",
+            at=", ".join(log.name for log in logs),
             found="times that lack a date or a zone, and that begin on different days",
             help="give `date` and `zone` in their mapping",
-        )  # fmt: skip
+        )

@@ -242,11 +242,13 @@ class Follower:
     def _status(self, is_behind: bool) -> Status:
         going = {log.name: self.inputs[log.name] for log in self.logs if not log.has_ended and not log.has_more}
         return Status(
-            sum(log.events for log in self.logs), len(self.checker.progress.printed), is_behind,
+            sum(log.events for log in self.logs),
+            len(self.checker.progress.printed),
+            is_behind,
             tuple(name for name, one in going.items() if not one.source.exists),
             {name: one.silent_s for name, one in going.items() if one.silent_s and one.source.exists},
             self.checker.holding_back,
-        )  # fmt: skip
+        )
 
     # The end
 

@@ -184,6 +184,14 @@ class Input:
         has_ended = chunk.is_closed or is_marked
         calls_at_end = reader.logs_calls_at_end
         return Arrival(
-            len(chunk.data), rows, summary, position, chunk.has_more, has_ended, lost, calls_at_end, is_reread,
+            len(chunk.data),
+            rows,
+            summary,
+            position,
+            chunk.has_more,
+            has_ended,
+            lost,
+            calls_at_end,
+            is_reread,
             chunk.is_loss_earlier,
-        )  # fmt: skip
+        )

@@ -162,10 +162,14 @@ def with_servers_joined(logs: Sequence[Log]) -> list[Log]:
         return list(logs)
     rows = join_aligned([log.rows() for log in servers])
     joined = replace(
-        servers[0], events=len(rows), pieces=[rows], summary=Piece.of(rows),
-        has_more=any(log.has_more for log in servers), has_ended=all(log.has_ended for log in servers),
+        servers[0],
+        events=len(rows),
+        pieces=[rows],
+        summary=Piece.of(rows),
+        has_more=any(log.has_more for log in servers),
+        has_ended=all(log.has_ended for log in servers),
         lost=next((log.lost for log in servers if log.lost), ""),
-    )  # fmt: skip
+    )
     return [joined, *(log for log in logs if all(log is not server for server in servers))]
 
 

@@ -73,9 +73,13 @@ class Tail:
     def state(self) -> dict[str, Any]:
         """Returns plain JSON from which another tail can carry on."""
         return {
-            "offset": self._offset, "mark": self._mark.decode("latin-1"), "inode": self._inode,
-            "modified": self._modified, "lost": self._lost, "older": sorted(filter(None, self._older)),
-        }  # fmt: skip
+            "offset": self._offset,
+            "mark": self._mark.decode("latin-1"),
+            "inode": self._inode,
+            "modified": self._modified,
+            "lost": self._lost,
+            "older": sorted(filter(None, self._older)),
+        }
 
     @property
     def exists(self) -> bool:

@@ -66,12 +66,15 @@ class Census:
         ends = order.starts[codes + 1]
         calls = order.rows[client_rows(piece)[order.rows]]
         return cls(
-            tuple(piece.processes[code] for code in codes), events[codes], seq[starts], seq[ends - 1],
+            tuple(piece.processes[code] for code in codes),
+            events[codes],
+            seq[starts],
+            seq[ends - 1],
             np.add.reduceat(seq * seq, starts) if len(piece) else seq,
             order.in_file_order and not len(order.repeated(piece)),
             int(np.count_nonzero(piece.process[1:] != piece.process[:-1])),
             client_overlap(piece, calls[:-1], calls[1:]),
-        )  # fmt: skip
+        )
 
     def later_by(self, offsets: Int64) -> Census:
         """The census of the same piece if each process's `seq` is higher by an offset. It must have no gaps."""
@@ -151,10 +154,12 @@ def sample_of_log(pieces: Sequence[Piece]) -> tuple[Trace, dict[str, int]]:
 
     Each piece's sample has the first and last row of every process, so it shows what happens between the pieces.
     """
-    sample = stack([
-        with_columns(piece.sample, **{PIECE: Column(np.full(len(piece.sample), number))})
-        for number, piece in enumerate(pieces)
-    ])  # fmt: skip
+    sample = stack(
+        [
+            with_columns(piece.sample, **{PIECE: Column(np.full(len(piece.sample), number))})
+            for number, piece in enumerate(pieces)
+        ]
+    )
     number = sample.columns[PIECE]
     assert isinstance(number, Column)
     sample = without_columns(sample, [PIECE])

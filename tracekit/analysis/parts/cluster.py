@@ -59,9 +59,13 @@ class Cluster:
                 futures.extend(islice(submitted, 1))
             if worker_has != wanted:
                 raise TracekitError(
-                    "TK116", "a worker has a different version of tracekit", at=self.at, found=worker_has, want=wanted,
+                    "TK116",
+                    "a worker has a different version of tracekit",
+                    at=self.at,
+                    found=worker_has,
+                    want=wanted,
                     help="install the same release or commit on all workers, then restart them",
-                )  # fmt: skip
+                )
             if not succeeded:
                 raise outcome
             yield outcome
@@ -153,9 +157,12 @@ def _share(memory: int, workers: int, at: str) -> int:
     each = (memory - CLIENT) // max(1, workers) - WORKER
     if not workers or each < MINIMUM:
         raise TracekitError(
-            "TK116", "not enough memory for this many workers", at=at, found=size(memory),
+            "TK116",
+            "not enough memory for this many workers",
+            at=at,
+            found=size(memory),
             want=f"at least one worker, and {size(CLIENT + max(1, workers) * (MINIMUM + WORKER))}",
-        )  # fmt: skip
+        )
     return each
 
 
@@ -163,9 +170,14 @@ def _local(workers: int) -> Any:
     from distributed import LocalCluster
 
     return LocalCluster(
-        n_workers=workers, threads_per_worker=1, memory_limit=0, host="127.0.0.1", silence_logs=logging.CRITICAL,
-        dashboard_address=None, scheduler_kwargs={"dashboard": False, "dashboard_address": "127.0.0.1:0"},
-    )  # fmt: skip
+        n_workers=workers,
+        threads_per_worker=1,
+        memory_limit=0,
+        host="127.0.0.1",
+        silence_logs=logging.CRITICAL,
+        dashboard_address=None,
+        scheduler_kwargs={"dashboard": False, "dashboard_address": "127.0.0.1:0"},
+    )
 
 
 def _local_worker(memory: int) -> Any:

@@ -144,9 +144,12 @@ class LargeInput:
             if splits := parquet_splits(file, rows):
                 return [(survey_split, (split,)) for split in splits]
         raise TracekitError(
-            "TK114", "this input cannot be read in pieces", at=str(file), kind=ErrorKind.NOT_IN_PIECES,
+            "TK114",
+            "this input cannot be read in pieces",
+            at=str(file),
+            kind=ErrorKind.NOT_IN_PIECES,
             help="give the table the columns of a trace; tracekit explain trace-format lists them",
-        )  # fmt: skip
+        )
 
     def _progress_in(self, file: Path) -> Callable[[int, int], None]:
         return partial(self.place.progress, f"reading {file.name}")

@@ -75,19 +75,23 @@ class Merged:
         if fresh and first[0] is fresh[0]:
             self.shown = other.shown
         self.moments = [moment for moment, _ in first[:listed_at_most]]
-        self.sums = new if not self.parts and not old.reasons else CheckResult(
-            examined=dict(_added(old.examined, new.examined)),
-            violations=tuple(violation for _, violation in first[:listed_at_most]),
-            violations_total=old.violations_total + new.violations_total - len(new.violations) + len(fresh),
-            reasons=_few(old.reasons, new.reasons),
-            tried=_few(old.tried, new.tried),
-            suspected=old.suspected or new.suspected,
-            applicable=old.applicable or new.applicable,
-            method=old.method or new.method,
-            rests_on=_few(old.rests_on, new.rests_on),
-            broken_assumptions=_few(old.broken_assumptions, new.broken_assumptions),
-            seconds=old.seconds + new.seconds,
-        )  # fmt: skip
+        self.sums = (
+            new
+            if not self.parts and not old.reasons
+            else CheckResult(
+                examined=dict(_added(old.examined, new.examined)),
+                violations=tuple(violation for _, violation in first[:listed_at_most]),
+                violations_total=old.violations_total + new.violations_total - len(new.violations) + len(fresh),
+                reasons=_few(old.reasons, new.reasons),
+                tried=_few(old.tried, new.tried),
+                suspected=old.suspected or new.suspected,
+                applicable=old.applicable or new.applicable,
+                method=old.method or new.method,
+                rests_on=_few(old.rests_on, new.rests_on),
+                broken_assumptions=_few(old.broken_assumptions, new.broken_assumptions),
+                seconds=old.seconds + new.seconds,
+            )
+        )
         if self.parts and has_tally(self.sums):
             self.sums = add_tallies(self.sums, (old, new))
             self.moments = self.moments[:1]

@@ -125,9 +125,12 @@ def _unusable(location: str, verb: str, error: Exception) -> TracekitError:
         raise error
     number = getattr(error, "errno", None)
     return TracekitError(
-        "TK109", f"scratch files cannot be {verb}", at=location, found=os.strerror(number) if number else str(error),
+        "TK109",
+        f"scratch files cannot be {verb}",
+        at=location,
+        found=os.strerror(number) if number else str(error),
         help="use --scratch DIR to choose a folder that has more space and that every worker can reach",
-    )  # fmt: skip
+    )
 
 
 def to_table(rows: Trace) -> pa.Table:

@@ -114,9 +114,10 @@ def _describe_table(sample: Trace, pieces: Sequence[Trace], splits: Sequence[Spl
     if len({file.parent for file in files}) == 1 or (is_timed and (sample.numbered or not goes_back)):
         return sample
     other = Alternative(
-        "they happened in a different order", "a table that is read in pieces is not sorted",
+        "they happened in a different order",
+        "a table that is read in pieces is not sorted",
         "add the columns `seq` and `time_ns` to the table",
-    )  # fmt: skip
+    )
     guess = Guess(Assumed.READER, "the rows are in the order of the folders", "assumed", other.declare, [other])
     return replace(sample, inferred=(*sample.inferred, guess))
 

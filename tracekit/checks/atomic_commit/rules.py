@@ -47,8 +47,11 @@ def one_vote(transactions: Transactions) -> Finding:
 
 
 @commit_rule(
-    "atomic-commit.agreement", "decided transaction", method="decisions by transaction", reads=("commit.decision",),
-)  # fmt: skip
+    "atomic-commit.agreement",
+    "decided transaction",
+    method="decisions by transaction",
+    reads=("commit.decision",),
+)
 def agreement(transactions: Transactions) -> Finding:
     """AC1: all processes that reach a decision reach the same one."""
     decided = transactions.done[DECISION].per("txn")
@@ -59,9 +62,11 @@ def agreement(transactions: Transactions) -> Finding:
         process = decisions.process
         value = decisions.value
         pair = next(
-            [first, second] for second in range(len(decisions)) for first in range(second)
+            [first, second]
+            for second in range(len(decisions))
+            for first in range(second)
             if process[first] != process[second] and value[first] != value[second]
-        )  # fmt: skip
+        )
         committed, aborted = (transactions.who(decisions[value == v])[:MAX_NAMED] for v in (COMMIT, ABORT))
         name = transactions.txn_name(decisions.txn[0])
         began = transactions.began(decisions.txn[0])
@@ -75,15 +80,23 @@ def agreement(transactions: Transactions) -> Finding:
         )
 
     finding = one(
-        "value", per=["txn"], of=shared, describe=describe, certain=np.full(len(shared), True),
-        examined=len(decided), reasons=transactions.doubts(DECISION),
-    )  # fmt: skip
+        "value",
+        per=["txn"],
+        of=shared,
+        describe=describe,
+        certain=np.full(len(shared), True),
+        examined=len(decided),
+        reasons=transactions.doubts(DECISION),
+    )
     return compared(finding, decided, decided.facts.process, "transaction")
 
 
 @commit_rule(
-    "atomic-commit.irrevocable", "decision", method="decisions by transaction and process", reads=("commit.decision",),
-)  # fmt: skip
+    "atomic-commit.irrevocable",
+    "decision",
+    method="decisions by transaction and process",
+    reads=("commit.decision",),
+)
 def irrevocable(transactions: Transactions) -> Finding:
     """AC2: a process cannot reverse its decision after it has reached one."""
     return _never_changed(transactions, DECISION, "decision-reversed", "decided", "A decision is final.")
@@ -110,9 +123,13 @@ def _never_changed(transactions: Transactions, act: Act, anomaly: str, verb: str
         )
 
     return one(
-        "value", per=["txn", "process"], of=done, describe=describe, certain=np.full(len(done), True),
+        "value",
+        per=["txn", "process"],
+        of=done,
+        describe=describe,
+        certain=np.full(len(done), True),
         reasons=transactions.doubts(act),
-    )  # fmt: skip
+    )
 
 
 @commit_rule("atomic-commit.validity", "committed transaction")
@@ -156,11 +173,16 @@ def validity(transactions: Transactions) -> Finding:
 
     refused = commits.among(refusals, "txn")
     return _each_transaction(
-        transactions, commits, np.where(refused, NO, _all(commits, voters, agreed)), describe,
+        transactions,
+        commits,
+        np.where(refused, NO, _all(commits, voters, agreed)),
+        describe,
         lambda commit: _why_unclear(transactions, voters[(voters.decision == commit) & (agreed == MAYBE)], VOTE),
-        certain=refused, reasons=transactions.doubts(DECISION, VOTE), rests_on=rests_on,
+        certain=refused,
+        reasons=transactions.doubts(DECISION, VOTE),
+        rests_on=rests_on,
         method="votes of all participants",
-    )  # fmt: skip
+    )
 
 
 def _reported_refusals(transactions: Transactions, commits: Acts, agreed: Answers) -> Acts:
@@ -194,9 +216,13 @@ def _each_transaction(
     worst = order[np.flatnonzero(np.diff(decisions.txn[order], prepend=-1))]
     unclear = worst[answers[worst] == MAYBE]
     return every(
-        decisions[worst], answers[worst], lambda case: describe(worst[case]), why(unclear[0]) if len(unclear) else None,
-        certain=None if certain is None else certain[worst], **more,
-    )  # fmt: skip
+        decisions[worst],
+        answers[worst],
+        lambda case: describe(worst[case]),
+        why(unclear[0]) if len(unclear) else None,
+        certain=None if certain is None else certain[worst],
+        **more,
+    )
 
 
 def _why_unclear(transactions: Transactions, members: Members, act: Act) -> Statement:
@@ -217,9 +243,11 @@ def _why_unclear(transactions: Transactions, members: Members, act: Act) -> Stat
 
 
 @commit_rule(
-    "atomic-commit.commit-when-possible", "decided transaction", method="votes received before aborts",
+    "atomic-commit.commit-when-possible",
+    "decided transaction",
+    method="votes received before aborts",
     reads=("commit.*", "message"),
-)  # fmt: skip
+)
 def commit_when_possible(transactions: Transactions) -> Finding:
     """AC4: if there are no failures and all processes voted yes, the decision is commit."""
     decisions = transactions.done[DECISION]
@@ -359,8 +387,10 @@ def blocking(transactions: Transactions) -> Finding:
     asked = transactions.next_of(voted, transactions.parties(transactions.named("commit.terminate")))
     asked[(end >= 0) & (asked > end)] = -1
     facts: dict[str, Any] = {
-        "uncertain": len(voted), "blocked": int((asked >= 0).sum()), "never ended": int((end < 0).sum()),
-    }  # fmt: skip
+        "uncertain": len(voted),
+        "blocked": int((asked >= 0).sum()),
+        "never ended": int((end < 0).sum()),
+    }
     clock = next((name for name in ("true_time_ns", "time_ns") if transactions.present(name).any()), "")
     if clock:
         uncertain, blocked = (_durations(transactions, clock, start, end) for start in (voted.at, asked))
@@ -382,10 +412,13 @@ def blocking(transactions: Transactions) -> Finding:
             for i in longest[uncertain[longest] >= 0]
         ]
     return Finding(
-        len(voted), reasons=transactions.doubts(VOTE), facts=facts if len(voted) else {},
-        remark=_remark(facts) if len(voted) else "", remarkable=bool(facts["blocked"] or facts["never ended"]),
+        len(voted),
+        reasons=transactions.doubts(VOTE),
+        facts=facts if len(voted) else {},
+        remark=_remark(facts) if len(voted) else "",
+        remarkable=bool(facts["blocked"] or facts["never ended"]),
         method=f"from yes vote to pre-commit or decision{f', by {clock}' if clock else ''}",
-    )  # fmt: skip
+    )
 
 
 def _durations(transactions: Transactions, clock: str, start: Int64, end: Int64) -> Int64:
@@ -458,12 +491,16 @@ def pre_commit(transactions: Transactions) -> Finding:
         )
 
     return _each_transaction(
-        transactions, commits, _all(commits, members, ready), describe,
+        transactions,
+        commits,
+        _all(commits, members, ready),
+        describe,
         lambda commit: _why_unclear(transactions, members[(members.decision == commit) & (ready == MAYBE)], PRE_COMMIT),
-        reasons=transactions.doubts(DECISION, PRE_COMMIT), rests_on=transactions.past.rests_on,
+        reasons=transactions.doubts(DECISION, PRE_COMMIT),
+        rests_on=transactions.past.rests_on,
         method="pre-commits of all operational participants",
         facts={"failed participants excused": int((failed == YES).sum())},
-    )  # fmt: skip
+    )
 
 
 def _describe_uncertainty(process: str, names: Sequence[str]) -> str:

@@ -54,18 +54,29 @@ class Act:
 
 
 VOTE = Act(
-    "vote", "commit.vote", VOTES, ("commit.begin", "commit.vote_request"),
-    {"commit.vote": NOT_KNOWN}, {"commit.message_vote": VOTES},
-)  # fmt: skip
+    "vote",
+    "commit.vote",
+    VOTES,
+    ("commit.begin", "commit.vote_request"),
+    {"commit.vote": NOT_KNOWN},
+    {"commit.message_vote": VOTES},
+)
 PRE_COMMIT = Act(
-    "pre-commit", "commit.committable", {}, ("commit.pre_commit",),
-    {"commit.pre_commit_ack": 1, "commit.state_response": NOT_KNOWN}, {"commit.message_state": {"committable": 1}},
-)  # fmt: skip
+    "pre-commit",
+    "commit.committable",
+    {},
+    ("commit.pre_commit",),
+    {"commit.pre_commit_ack": 1, "commit.state_response": NOT_KNOWN},
+    {"commit.message_state": {"committable": 1}},
+)
 DECISION = Act(
-    "decision", "commit.decision", DECISIONS, ("commit.decide", "commit.decision", "commit.decision_response"),
+    "decision",
+    "commit.decision",
+    DECISIONS,
+    ("commit.decide", "commit.decision", "commit.decision_response"),
     {f"commit.{name}": NOT_KNOWN for name in ("decision", "decision_response", "state_response", "ack", "outcome")},
     {"commit.message_decision": DECISIONS, "commit.message_state": {"aborted": ABORT, "committed": COMMIT}},
-)  # fmt: skip
+)
 
 
 @immutable

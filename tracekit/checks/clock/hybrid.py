@@ -147,8 +147,10 @@ class HybridClocks(LogicalClocks):
         cause = errors.cause.copy()
         low = ~isin(errors.code, (WRONG_COUNT, AHEAD)) | ((errors.code == WRONG_COUNT) & (self.logical[rows] < 0))
         for reference, concerned in (
-            (self.messages.send_of[rows], ~low), (self.timed.before[rows], ~low), (self.cause[rows], low)
-        ):  # fmt: skip
+            (self.messages.send_of[rows], ~low),
+            (self.timed.before[rows], ~low),
+            (self.cause[rows], low),
+        ):
             at = among(rows, reference)
             opposite = concerned & (at >= 0) & (low[at] != low)
             cause[opposite] = at[opposite]
@@ -194,9 +196,14 @@ class HybridClocks(LogicalClocks):
 
 
 @rule(
-    HybridClocks, "clock.hybrid", "event", fields=(*COLUMNS, "message"), allows_for_missing=True, columns=COLUMNS,
+    HybridClocks,
+    "clock.hybrid",
+    "event",
+    fields=(*COLUMNS, "message"),
+    allows_for_missing=True,
+    columns=COLUMNS,
     applies=lambda execution: any(name in execution.trace for name in COLUMNS),
-)  # fmt: skip
+)
 def hybrid(clocks: HybridClocks) -> Finding:
     """Recorded hybrid logical clocks grow along each process and across each message, and track physical time."""
     return clocks.finding(_count_sends(clocks), facts=_leads(clocks))

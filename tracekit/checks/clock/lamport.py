@@ -100,9 +100,13 @@ class LamportClocks(CountingClocks):
 
 
 @rule(
-    LamportClocks, "clock.lamport", "event", fields=("lamport", "carried.lamport", "message"),
-    allows_for_missing=True, applies=LamportClocks.recorded,
-)  # fmt: skip
+    LamportClocks,
+    "clock.lamport",
+    "event",
+    fields=("lamport", "carried.lamport", "message"),
+    allows_for_missing=True,
+    applies=LamportClocks.recorded,
+)
 def lamport(clocks: LamportClocks) -> Finding:
     """Recorded Lamport timestamps grow along each process and across each message."""
     return judge_each_run(clocks, _judge)
@@ -171,13 +175,14 @@ def unmatched(clocks: LamportClocks) -> Finding:
     rows = rows[~isin(rows, clocks.errors.at)]
     explained, why = execution.derive(Channels).missing(Kind.SEND, rows)
     return never(
-        Facts(rows), lambda i: _violation(clocks, int(rows[i])), explained,
-        why and why.reworded(
-            f"its timestamp is not greater than that of any matching send, but {why}"
-        ), examined=len(counts),
+        Facts(rows),
+        lambda i: _violation(clocks, int(rows[i])),
+        explained,
+        why and why.reworded(f"its timestamp is not greater than that of any matching send, but {why}"),
+        examined=len(counts),
         facts={name: number for name, number in facts.items() if number},
         remark=f"{count(len(counts), 'receive')} without ids: {one:,} with one possible send, {several:,} with several",
-    )  # fmt: skip
+    )
 
 
 def _violation(clocks: LamportClocks, row: int) -> Violation:

@@ -351,13 +351,20 @@ class LogicalClocks(RowView):
         ticks = Statement(Assumed.CONVENTION, self.convention.words, choice=self.convention.choice)
         assumed = self.inferences if self.convention.textbook else (ticks, *self.inferences)
         return together(
-            self, "event", own, unaddressed, *others, examined=count if compared else 0, facts=facts,
-            method="; ".join([(
-                "each event against its predecessor and its send"
-            ), self.convention.words, *self.inferences]),
-            reasons=(*self.convention.doubts, *reasons), remark="".join(other.remark for other in others),
+            self,
+            "event",
+            own,
+            unaddressed,
+            *others,
+            examined=count if compared else 0,
+            facts=facts,
+            method="; ".join(
+                [("each event against its predecessor and its send"), self.convention.words, *self.inferences]
+            ),
+            reasons=(*self.convention.doubts, *reasons),
+            remark="".join(other.remark for other in others),
             rests_on=tuple(Statement(Assumed.CONVENTION, f"clocks: {words}", **facts_of(words)) for words in assumed),
-        )  # fmt: skip
+        )
 
     def describe(self, number: int) -> Violation:
         """Builds the violation for one error."""
@@ -463,9 +470,18 @@ class CountingClocks(LogicalClocks):
         def count_ticks(rows: slice) -> tuple[int, Int64]:
             counts = np.zeros((len(CLASSES), 2), np.int64)
             smallest = loops.ticks(
-                self.trace.kind, self.clock, timed.present, timed.before, timed.missed, timed.restarted, send_of,
-                rows.start, rows.stop, tick, counts,
-            )  # fmt: skip
+                self.trace.kind,
+                self.clock,
+                timed.present,
+                timed.before,
+                timed.missed,
+                timed.restarted,
+                send_of,
+                rows.start,
+                rows.stop,
+                tick,
+                counts,
+            )
             return smallest, counts
 
         parts = parallel_map(count_ticks, slices(len(self.trace)))

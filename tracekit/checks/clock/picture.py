@@ -35,10 +35,14 @@ def comparison(
 
     def cells(values: Sequence[object], name: str, mark: str = "") -> dict[str, Any]:
         return {
-            column: {"text": str(value), "event": name, "wrong": mark == "wrong" and recorded != right,
-                     "right": mark == "right" and recorded != right}
+            column: {
+                "text": str(value),
+                "event": name,
+                "wrong": mark == "wrong" and recorded != right,
+                "right": mark == "right" and recorded != right,
+            }
             for column, value, recorded, right in zip(columns, values, stamps[row], expected, strict=True)
-        }  # fmt: skip
+        }
 
     def role(cause: int) -> str:
         if cause == execution.messages.send_of[row]:

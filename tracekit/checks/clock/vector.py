@@ -372,9 +372,15 @@ class VectorClocks(CountingClocks):
             wanted = known
             words = "{event} received a message that counts {here} of {name}, but there had been only {wanted}."
         sentence = words.format(
-            event=self.event(row), here=count(here, "event"), name=name, process=process, known=known, brought=brought,
-            wanted=wanted, earlier=self.event(earlier),
-        )  # fmt: skip
+            event=self.event(row),
+            here=count(here, "event"),
+            name=name,
+            process=process,
+            known=known,
+            brought=brought,
+            wanted=wanted,
+            earlier=self.event(earlier),
+        )
         facts: dict[str, object] = {"component": name, "recorded": here, "expected": wanted}
         causes = [r for r in (earlier, send) if r >= 0]
         picture = None
@@ -457,9 +463,14 @@ def _stamps_only_snapshots(execution: Execution) -> bool:
 
 
 @rule(
-    VectorClocks, "clock.vector", "event", fields=("vclock", "carried.vclock", "message"),
-    allows_for_missing=True, applies=VectorClocks.recorded, superseded=_stamps_only_snapshots,
-)  # fmt: skip
+    VectorClocks,
+    "clock.vector",
+    "event",
+    fields=("vclock", "carried.vclock", "message"),
+    allows_for_missing=True,
+    applies=VectorClocks.recorded,
+    superseded=_stamps_only_snapshots,
+)
 def vector(clocks: VectorClocks) -> Finding:
     """Recorded vector timestamps match those that follow from program order and messages."""
     return judge_each_run(clocks, _judge)

@@ -433,6 +433,11 @@ def excuse_violations(result: CheckResult, doubts: Doubts) -> CheckResult:
     facts = {name: fact for name, fact in result.facts.items() if name != "violated_keys"}
     excuse = doubts.missing[0][0].reworded(f"But {why}, which may explain it.").after_finding(shown)
     return replace(
-        result, violations=(), violations_total=0, reasons=(*result.reasons, excuse, *doubts.reasons), facts=facts,
-        tried=(*result.tried, COMPLETE) if doubts.unclosed else result.tried, suspected=result.violations[:1],
-    )  # fmt: skip
+        result,
+        violations=(),
+        violations_total=0,
+        reasons=(*result.reasons, excuse, *doubts.reasons),
+        facts=facts,
+        tried=(*result.tried, COMPLETE) if doubts.unclosed else result.tried,
+        suspected=result.violations[:1],
+    )

@@ -163,8 +163,10 @@ class _Response:
         """Some operations in the order of their starts, each with the value that it tries to store."""
         operations = self._in_order(chosen)
         codes, of = factorize(self.given[operations])
-        texts = [self.history.actions.values.text(code) if self._is_register else self.values.text(code)
-                 for code in codes.tolist()]  # fmt: skip
+        texts = [
+            self.history.actions.values.text(code) if self._is_register else self.values.text(code)
+            for code in codes.tolist()
+        ]
         return list(zip(operations.tolist(), (texts[index] for index in of.tolist()), strict=True))
 
     @property

@@ -75,10 +75,16 @@ def _nodes(ring: Ring, at: int, position: int, key: int, last: bool) -> list[dic
         since = int(states.at[k])
         own = stops[(ring.process[stops] == process) & (stops > since)]
         member = int(states.member[k])
-        nodes.append({
-            "position": str(ring.value("dht.node", since)), "rank": int(states.node[k]), "host": ring.names[process],
-            "status": "down" if len(own) else {IN: "on", OUT: "left"}.get(member, "joining"),
-            "next": int(states.successor[k]) if states.successor[k] >= 0 else None,
-            "holds": process in holders.tolist(), "event": ring.event(since), "wrong": int(states.node[k]) in concerned,
-        })  # fmt: skip
+        nodes.append(
+            {
+                "position": str(ring.value("dht.node", since)),
+                "rank": int(states.node[k]),
+                "host": ring.names[process],
+                "status": "down" if len(own) else {IN: "on", OUT: "left"}.get(member, "joining"),
+                "next": int(states.successor[k]) if states.successor[k] >= 0 else None,
+                "holds": process in holders.tolist(),
+                "event": ring.event(since),
+                "wrong": int(states.node[k]) in concerned,
+            }
+        )
     return nodes

@@ -47,9 +47,14 @@ def on_the_way(nodes: Stays, start: Int64, end: Int64) -> tuple[Int64, Int64]:
 
 
 @dht_rule(
-    "dht.lookup", "lookup", "dht.position", "dht.owner", applies=occurs("dht.found"),
-    reads=("dht.node", "dht.call", "index"), selects=("dht.state", "dht.lookup", "dht.found"),
-)  # fmt: skip
+    "dht.lookup",
+    "lookup",
+    "dht.position",
+    "dht.owner",
+    applies=occurs("dht.found"),
+    reads=("dht.node", "dht.call", "index"),
+    selects=("dht.state", "dht.lookup", "dht.found"),
+)
 def lookup(ring: Ring) -> Finding:
     """A lookup finds the successor of its position, counting each node as it was at some time during the lookup."""
     calls = ring.lookups
@@ -85,7 +90,7 @@ def lookup(ring: Ring) -> Finding:
             "at or after it.",
             [(event, ring.text(event)) for event in (other, *begins, at)],
             facts={"position": position, "found": owner},
-        )  # fmt: skip
+        )
 
     wrong = judged & ((skipped >= 0) | (absent >= 0))
     answers[wrong] = np.where(calls.bounded[wrong], NO, MAYBE)
@@ -131,7 +136,7 @@ def one_ring(ring: Ring) -> Finding:
             f"node's successor is the next node{f', here {missed}' * gone}.",
             [(p, ring.text(p)) for p in (*shown, after, at)],
             facts={"node": node, "successor": successor, "next": missed},
-        )  # fmt: skip
+        )
 
     why = ring.unsettled or Statement(
         Why.EVENTS_MISSING, "nodes may have changed after their last event, or their links are not recorded"
@@ -166,7 +171,7 @@ def replication(ring: Ring) -> Finding:
             f"{len(ring.hosts)} hosts were on the ring. It must be on {needed[i]} of them.",
             [(event, ring.text(event)) for event in (at, *mine.at, *dropped)],
             facts={"key": key, "copies": names, "needed": needed[i]},
-        )  # fmt: skip
+        )
 
     why = ring.unsettled or Statement(
         Why.EVENTS_MISSING, "it may have unrecorded replicas, or dht.replicas is not recorded"
@@ -206,7 +211,7 @@ def durability(ring: Ring) -> Finding:
             "as long as fewer hosts fail than it has replicas.",
             [(int(event), ring.text(event)) for event in (gone.at[i], last_copy[i], *at[key == i], end[i])],
             facts={"key": name, "failed": who, "could have kept it": ring.names[ring.inside.process[keeper[i]]]},
-        )  # fmt: skip
+        )
 
     return every(
         gone,
@@ -258,9 +263,12 @@ TAIL_PROBABILITY = 1e-6
 
 
 @dht_rule(
-    "dht.movement", "moved copy", applies=occurs("dht.rebalance"),
-    reads=("dht.*", "index"), selects=("dht.state", "dht.rebalance", "dht.store"),
-)  # fmt: skip
+    "dht.movement",
+    "moved copy",
+    applies=occurs("dht.rebalance"),
+    reads=("dht.*", "index"),
+    selects=("dht.state", "dht.rebalance", "dht.store"),
+)
 def movement(ring: Ring) -> Finding:
     """Copies move only to hosts where their keys belong."""
     nodes = ring.inside
@@ -293,7 +301,7 @@ def movement(ring: Ring) -> Finding:
             "joins or leaves, only the keys in its own ranges may move.",
             [(event, ring.text(event)) for event in (began, at)],
             facts={"key": key, "position": position, "nearer": hosts},
-        )  # fmt: skip
+        )
 
     return every(
         moved,

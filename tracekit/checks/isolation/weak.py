@@ -144,9 +144,18 @@ class _Sweep:
         first_read, read_keys = adjacency(n, reads.txn, reads.key)
         first_write, by_writer = adjacency(n, writes.txn, np.arange(len(writes), dtype=np.int32))
         arguments = (
-            atomic, len(self.txns.keys), first_seen, seen.tail[by_reader], seen.to[by_reader], first_read, read_keys,
-            narrow(reads.writer), narrow(reads.at), first_write, narrow(writes.key[by_writer]),
-        )  # fmt: skip
+            atomic,
+            len(self.txns.keys),
+            first_seen,
+            seen.tail[by_reader],
+            seen.to[by_reader],
+            first_read,
+            read_keys,
+            narrow(reads.writer),
+            narrow(reads.at),
+            first_write,
+            narrow(writes.key[by_writer]),
+        )
         pairs = np.empty((len(reads), 2), np.int32)
         run = kernels("visibility", work=16 * len(seen))
         while (size := run.seen_directly(*arguments, pairs)) > len(pairs):

@@ -215,9 +215,11 @@ def leaders(execution: Execution, options: Options) -> CheckResult:
     phrases = (_describe_leaders(groups), _describe_vacancies(lengths, certain), _describe_failures(reasons, groups[0]))
     changed = any(len(group.reigns) > 1 for group in groups)
     return CheckResult(
-        applicable=False, facts=facts, remark="; ".join(filter(None, phrases)),
+        applicable=False,
+        facts=facts,
+        remark="; ".join(filter(None, phrases)),
         remarkable=changed or bool(reasons) or bool((lengths >= LONG_VACANCY_NS).any()),
-    )  # fmt: skip
+    )
 
 
 def _first(entries: Iterator[Entry]) -> list[Entry]:

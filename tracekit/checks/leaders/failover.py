@@ -103,9 +103,13 @@ def _describe(trace: Trace, changes: Changes, rows_at: Callable[[Int64], Int64])
     columns = (rows_at(changes.last_seen), rows_at(changes.at), changes.term, changes.duration_ns)
     for old, new, term, duration_ns in zip(*(column.tolist() for column in columns), strict=True):
         yield {
-            "from": trace.processes[trace.process[old]], "to": trace.processes[trace.process[new]], "term": term,
-            "last seen": trace.event(old), "elected": trace.event(new), "duration, ns": duration_ns,
-        }  # fmt: skip
+            "from": trace.processes[trace.process[old]],
+            "to": trace.processes[trace.process[new]],
+            "term": term,
+            "last seen": trace.event(old),
+            "elected": trace.event(new),
+            "duration, ns": duration_ns,
+        }
 
 
 def outages(execution: Execution) -> Int64:

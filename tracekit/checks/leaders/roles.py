@@ -82,9 +82,16 @@ def raft_roles(raft: ServerStates) -> Roles:
     named = known[raft.process[known.at] != known.process]
     all_recorded = _is_complete(raft) and bool((raft.members < len(raft.trace.processes)).all())
     return Roles(
-        raft, "term", raft.term, raft.role == LEADER, stands, campaigns, raft.role == PRE_CANDIDATE,
-        named=named[~named.among(raft.leaders, "group", "term")].first("group", "term"), all_recorded=all_recorded,
-    )  # fmt: skip
+        raft,
+        "term",
+        raft.term,
+        raft.role == LEADER,
+        stands,
+        campaigns,
+        raft.role == PRE_CANDIDATE,
+        named=named[~named.among(raft.leaders, "group", "term")].first("group", "term"),
+        all_recorded=all_recorded,
+    )
 
 
 def _zab(view: Timeline) -> Roles:

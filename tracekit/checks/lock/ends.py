@@ -83,9 +83,12 @@ def leases(locks: Locks, time: RealTime, events: Events) -> Ends:
     known = has_length | (measured.holding[last] == ends.holding)
     latest = measured[last]
     return replace(
-        ends, since=np.where(known, latest.since, ends.since), until=np.where(has_length, latest.until, -1),
-        early=np.where(known, latest.early, ends.early), late=np.where(has_length, latest.late, ends.late),
-    )  # fmt: skip
+        ends,
+        since=np.where(known, latest.since, ends.since),
+        until=np.where(has_length, latest.until, -1),
+        early=np.where(known, latest.early, ends.early),
+        late=np.where(has_length, latest.late, ends.late),
+    )
 
 
 def _locate_ends(locks: Locks, time: RealTime, ends: Ends, length: Int64) -> Ends:

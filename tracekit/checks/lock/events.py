@@ -18,8 +18,14 @@ from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 
 GRANT, KEEP, EXTEND, END = range(4)
-DECIDED = {"lock.grant": GRANT, "lock.keep": KEEP, "lock.extend": EXTEND, "lock.release": END, "lock.expire": END,
-           "lock.lack": END}  # fmt: skip
+DECIDED = {
+    "lock.grant": GRANT,
+    "lock.keep": KEEP,
+    "lock.extend": EXTEND,
+    "lock.release": END,
+    "lock.expire": END,
+    "lock.lack": END,
+}
 """The events that a lock service records. In Lamport's algorithm, each process is its own service."""
 HELD = {"lock.acquire": GRANT, "lock.renew": EXTEND, "lock.leave": END, "lock.lapse": END}
 """The events that the holder of a lease records."""

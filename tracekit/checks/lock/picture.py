@@ -76,13 +76,23 @@ def _holding(locks: Locks, holdings: Holdings, reading: NDArray[np.int64], which
     return {
         "client": holdings.holders(which)[0],
         "text": f"{verb} {locks.lock_name(at)}" + (f", token {token}" if token >= 0 else ""),
-        "event": locks.event(at), "start": int(reading[at]), "end": int(times.min()) if len(times) else None,
-        "point": None, "skipped": 0, "wrong": at == last,
-    }  # fmt: skip
+        "event": locks.event(at),
+        "start": int(reading[at]),
+        "end": int(times.min()) if len(times) else None,
+        "point": None,
+        "skipped": 0,
+        "wrong": at == last,
+    }
 
 
 def _instant(locks: Locks, at: int, reading: int, wrong: bool) -> dict[str, Any]:
     return {
-        "client": locks.name(at), "text": locks.text(at), "event": locks.event(at), "start": reading, "end": reading,
-        "point": None, "skipped": 0, "wrong": wrong,
-    }  # fmt: skip
+        "client": locks.name(at),
+        "text": locks.text(at),
+        "event": locks.event(at),
+        "start": reading,
+        "end": reading,
+        "point": None,
+        "skipped": 0,
+        "wrong": wrong,
+    }

@@ -45,8 +45,11 @@ def skew_note(facts: Mapping[str, int]) -> str:
 
 
 @lock_rule(
-    "lock.mutual-exclusion", "grant", applies=lambda e: occurs("lock.grant", "lock.keep")(e) or acquires(e), reads=(),
-)  # fmt: skip
+    "lock.mutual-exclusion",
+    "grant",
+    applies=lambda e: occurs("lock.grant", "lock.keep")(e) or acquires(e),
+    reads=(),
+)
 def mutual_exclusion(locks: Locks) -> Finding:
     """Lamport 1978, condition I: a process that was granted the resource releases it before another is granted it."""
     holdings = locks.execution.derive(decided)
@@ -67,26 +70,35 @@ def mutual_exclusion(locks: Locks) -> Finding:
         skew = holdings.excuse(*pair)
         subject = locks.lock_name(first, unnamed="The lock")
         return lock_violation(
-            locks, "held-by-two",
+            locks,
+            "held-by-two",
             f"{subject} was granted to {two} while {one} still held it{how}.{skew_note(skew)}",
             [(first, locks.begins(first)), (second, f"{locks.begins(second)}, while {one} holds it")],
             facts={"lock": lock, "holders": [one, two], "tokens": tokens[tokens >= 0], **skew},
             rivals=(first, second),
             missing="" if proven[case] else f"{one} releases {lock} after {locks.event(first)}",
-        )  # fmt: skip
+        )
 
     proven = certain(holdings, cases)
     return every(
-        cases, cases.apart, describe, why_undecided(holdings, cases, cases.apart == MAYBE),
-        certain=proven, doubt=holdings.doubt, rests_on=(*holdings.rests_on, *guess_one_group(locks.trace)),
+        cases,
+        cases.apart,
+        describe,
+        why_undecided(holdings, cases, cases.apart == MAYBE),
+        certain=proven,
+        doubt=holdings.doubt,
+        rests_on=(*holdings.rests_on, *guess_one_group(locks.trace)),
         method=f"each grant against those after it, by {holdings.time.text}",
-    )  # fmt: skip
+    )
 
 
 @lock_rule(
-    "lock.owner-release", "release", method="each release against the grants of its lock",
-    applies=lambda e: occurs("lock.release")(e) or releases(e), reads=(),
-)  # fmt: skip
+    "lock.owner-release",
+    "release",
+    method="each release against the grants of its lock",
+    applies=lambda e: occurs("lock.release")(e) or releases(e),
+    reads=(),
+)
 def owner_release(locks: Locks) -> Finding:
     """Only its holder releases a lock."""
     holdings = locks.execution.derive(decided)
@@ -105,22 +117,26 @@ def owner_release(locks: Locks) -> Finding:
         if asked != at:
             releases = [(asked, f"asks to release {lock}"), (at, f"is told that it released {lock}")]
         return lock_violation(
-            locks, "released-by-other",
+            locks,
+            "released-by-other",
             f"{by} released {lock} while {locks.names[holder]} held it. Only its holder may release a lock.",
             [*begins, *releases],
             facts={"lock": lock, "by": by, "holder": locks.names[holder]},
-        )  # fmt: skip
+        )
 
     # A token that is newer than the victim's may come from a grant that the recording has lost.
     victim_token = np.append(holdings.all.token, -1)[victim]
     has_old_token = (given.token >= 0) & (given.token <= victim_token)
     names_other_holder = (given.holder >= 0) & (given.holder != given.who)
     return every(
-        given, answers, describe, Statement(Why.AMBIGUOUS,
-        "it is not known whether another process held the lock then"),
+        given,
+        answers,
+        describe,
+        Statement(Why.AMBIGUOUS, "it is not known whether another process held the lock then"),
         certain=(has_old_token | names_other_holder) & ~holdings.vague_ones[victim],
-        doubt=holdings.doubt, rests_on=holdings.rests_on,
-    )  # fmt: skip
+        doubt=holdings.doubt,
+        rests_on=holdings.rests_on,
+    )
 
 
 # Leases (Gray & Cheriton 1989)
@@ -194,24 +210,38 @@ def lease(locks: Locks) -> Finding:
         left = f": by {one}'s clock its lease had at least {duration(lasts)} left" if lasts else ""
         skew = holdings.excuse(*pair)
         return lock_violation(
-            locks, "leases-overlap",
+            locks,
+            "leases-overlap",
             f"{two} believed that it held {lock} while {one} still did{left}.{skew_note(skew)}",
             [*((at, locks.text(at)) for at in (first, *ends)), (second, f"{locks.text(second)}, while {one} holds it")],
             facts={"lock": lock, "holders": [one, two], **skew, **({"overlap_ns": lasts} if lasts else {})},
             rivals=(first, second),
-        )  # fmt: skip
+        )
 
     return together(
-        locks, "lease",
-        every(extensions, answer(extensions.expired < 0, (extensions.expired >= 0) | ~extensions.unordered), extended,
-              UNORDERED_EXPIRY, certain=np.full(len(extensions), True)),
-        every(cases, cases.apart, overlap, why_undecided(holdings, cases, cases.apart == MAYBE),
-              certain=certain(holdings, cases)),
-        by_unit={"leases": len(holdings), "extensions": len(extensions)}, doubt=holdings.doubt,
-        rests_on=(*holdings.rests_on, *_rates(holdings)), facts={"possible overlaps": number},
+        locks,
+        "lease",
+        every(
+            extensions,
+            answer(extensions.expired < 0, (extensions.expired >= 0) | ~extensions.unordered),
+            extended,
+            UNORDERED_EXPIRY,
+            certain=np.full(len(extensions), True),
+        ),
+        every(
+            cases,
+            cases.apart,
+            overlap,
+            why_undecided(holdings, cases, cases.apart == MAYBE),
+            certain=certain(holdings, cases),
+        ),
+        by_unit={"leases": len(holdings), "extensions": len(extensions)},
+        doubt=holdings.doubt,
+        rests_on=(*holdings.rests_on, *_rates(holdings)),
+        facts={"possible overlaps": number},
         remark=f"{count(number, 'lease')} may overlap, given the clock uncertainty" if number else "",
         method=f"holders' own times, {holdings.time.text}",
-    )  # fmt: skip
+    )
 
 
 def _rates(holdings: Holdings) -> tuple[Statement, ...]:
@@ -265,9 +295,13 @@ def _number_grants(holdings: Holdings, name: str) -> tuple[_Numbered, Int64, Ans
 
 
 @lock_rule(
-    "lock.timestamp-order", "grant", "lock.timestamp", method="largest timestamp granted before each grant",
-    applies=lambda e: occurs("lock.grant")(e) and "lock.timestamp" in e.trace, reads=(),
-)  # fmt: skip
+    "lock.timestamp-order",
+    "grant",
+    "lock.timestamp",
+    method="largest timestamp granted before each grant",
+    applies=lambda e: occurs("lock.grant")(e) and "lock.timestamp" in e.trace,
+    reads=(),
+)
 def timestamp_order(locks: Locks) -> Finding:
     """Lamport 1978, condition II: requests are granted in the order in which they were made."""
     holdings = locks.execution.derive(decided)
@@ -303,9 +337,13 @@ def timestamp_order(locks: Locks) -> Finding:
 
 
 @lock_rule(
-    "lock.fencing", "token", "lock.token", method="largest token so far, at each resource and over all grants",
-    applies=lambda e: occurs("lock.accept")(e) or (occurs("lock.grant")(e) and "lock.token" in e.trace), reads=(),
-)  # fmt: skip
+    "lock.fencing",
+    "token",
+    "lock.token",
+    method="largest token so far, at each resource and over all grants",
+    applies=lambda e: occurs("lock.accept")(e) or (occurs("lock.grant")(e) and "lock.token" in e.trace),
+    reads=(),
+)
 def fencing(locks: Locks) -> Finding:
     """Kleppmann 2016: tokens increase with every grant, and a resource rejects writes with older ones."""
     holdings = locks.execution.derive(decided)
@@ -326,10 +364,13 @@ def fencing(locks: Locks) -> Finding:
         subject = locks.lock_name(pair.at[1], unnamed="The lock")
         text = summary.format(who=who, lock=lock, subject=subject, one=one, two=two, low=low, high=high)
         return lock_violation(
-            locks, anomaly, text + skew_note(skew), [(at, locks.text(at)) for at in pair.at],
+            locks,
+            anomaly,
+            text + skew_note(skew),
+            [(at, locks.text(at)) for at in pair.at],
             facts={"lock": lock, "token": low, "before": high, **skew},
             rivals=pair.at if low == high else (),
-        )  # fmt: skip
+        )
 
     twice = "{one} and {two} were both granted {lock} with token {low}. Every grant needs a unique token."
     smaller = "{subject} was granted with token {low} after token {high}. Every grant needs a larger token."

@@ -32,9 +32,11 @@ CASES_PER_BLOCK = 50_000
 
 
 @paxos_rule(
-    "paxos.validity", "value", method="values by instance, against those submitted",
+    "paxos.validity",
+    "value",
+    method="values by instance, against those submitted",
     reads=("paxos.value", "paxos.accepted_value", "paxos.instance"),
-)  # fmt: skip
+)
 def validity(paxos: Paxos) -> Finding:
     """Every value that is proposed, accepted or learned was submitted for its instance."""
     submitted = paxos.submitted
@@ -142,11 +144,15 @@ def agreement(paxos: Paxos) -> Finding:
 
     decided = learned + chosen.facts
     return one(
-        "value", per=["instance"], of=decided, describe=describe, certain=np.full(len(decided), True),
+        "value",
+        per=["instance"],
+        of=decided,
+        describe=describe,
+        certain=np.full(len(decided), True),
         examined=len(instances),
         reasons=paxos.incomplete("paxos.learn", "paxos.accepted") + paxos.missing_values,
         method="values learned" + " and values accepted by a majority, by instance" * counted,
-    )  # fmt: skip
+    )
 
 
 # 2.2 Choosing a value
@@ -165,9 +171,11 @@ class _Act(PaxosSteps):
 
 
 @paxos_rule(
-    "paxos.promise-monotonic", "acceptor step", method="each step against the highest promise before it",
+    "paxos.promise-monotonic",
+    "acceptor step",
+    method="each step against the highest promise before it",
     reads=("paxos.ballot", "paxos.accepted_ballot", "paxos.instance"),
-)  # fmt: skip
+)
 def promise_monotonic(paxos: Paxos) -> Finding:
     """An acceptor's promise never decreases, even across a restart, and it accepts nothing below it."""
     promises = paxos.own(paxos.promises).by("at")
@@ -212,16 +220,27 @@ def promise_monotonic(paxos: Paxos) -> Finding:
             f"{name} had promised ballot {kept}{paxos.where(act)}, and then {what}. "
             f"A promise rules out all lower ballots.{forgot}",
             [*events, (at, f"accepts ballot {ballot}" if accepts else f"has promised {ballot}")],
-            facts={**paxos.about(act), "acceptor": name, "promised": kept, "ballot": ballot,
-                   "restarted": len(restarts) > 0},
-        )  # fmt: skip
+            facts={
+                **paxos.about(act),
+                "acceptor": name,
+                "promised": kept,
+                "ballot": ballot,
+                "restarted": len(restarts) > 0,
+            },
+        )
 
     cases = list(range(len(first)))
     why = Statement(Why.ORDER_UNKNOWN, "it is not recorded whether it was accepted before the promise")
     return Finding(
-        len(acts) - len(vague), cases, lambda case: describe(first[[case]]), lambda: cases,
-        vague.at, why, reasons=reasons, locate=first.at.take,
-    )  # fmt: skip
+        len(acts) - len(vague),
+        cases,
+        lambda case: describe(first[[case]]),
+        lambda: cases,
+        vague.at,
+        why,
+        reasons=reasons,
+        locate=first.at.take,
+    )
 
 
 def _acts(paxos: Paxos) -> _Act:

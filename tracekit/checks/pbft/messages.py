@@ -172,9 +172,7 @@ class Pbft(Timeline):
         other = other[np.unique(groups.of[other], return_index=True)[1]]
         pair = signed[other]
         before = signed[first[other]]
-        return Contradictions(
-            pair.at, before.at, pair.signer, pair.view, pair.sequence, before.digest, pair.digest
-        )  # fmt: skip
+        return Contradictions(pair.at, before.at, pair.signer, pair.view, pair.sequence, before.digest, pair.digest)
 
     @cached_property
     def executed(self) -> Messages:
@@ -284,9 +282,12 @@ class Pbft(Timeline):
         table = Table(self, positions)
         number = int(facts.get("sequence", self.sequence[positions[-1]]))
         about = {
-            "pre-prepare": self.proposals, "prepare": self.prepares, "commit": self.commits,
-            "executes": self.messages("pbft.execute"), "checkpoint": self.messages("pbft.checkpoint"),
-        }  # fmt: skip
+            "pre-prepare": self.proposals,
+            "prepare": self.prepares,
+            "commit": self.commits,
+            "executes": self.messages("pbft.execute"),
+            "checkpoint": self.messages("pbft.checkpoint"),
+        }
         about = {phase: messages[messages.sequence == number] for phase, messages in about.items()}
         views = unique(np.concatenate([messages.view for phase, messages in about.items() if phase != "checkpoint"]))
         for phase, messages in about.items():

@@ -57,9 +57,13 @@ def resilience(p: Pbft) -> Finding:
             )
         )
     return Finding(
-        0 if broken else p.n, remark=remark, facts={"replicas": p.n, "f": p.f, "faulty": sorted(wrong)},
-        remarkable=False, rests_on=p.rests_on, broken_assumptions=tuple(broken),
-    )  # fmt: skip
+        0 if broken else p.n,
+        remark=remark,
+        facts={"replicas": p.n, "f": p.f, "faulty": sorted(wrong)},
+        remarkable=False,
+        rests_on=p.rests_on,
+        broken_assumptions=tuple(broken),
+    )
 
 
 @pbft_rule("pbft.agreement", "executed request", method="what honest replicas executed, by sequence number", reads=())
@@ -100,8 +104,11 @@ def agreement(p: Pbft) -> Finding:
 
 
 @pbft_rule(
-    "pbft.validity", "executed request", method="what honest replicas executed, against what clients sent", reads=(),
-)  # fmt: skip
+    "pbft.validity",
+    "executed request",
+    method="what honest replicas executed, against what clients sent",
+    reads=(),
+)
 def validity(p: Pbft) -> Finding:
     """Honest replicas execute only requests that a client has sent."""
     executed = p.executed.first("process", "sequence", "digest")
@@ -156,9 +163,12 @@ def _request_would_show(p: Pbft, executed: Messages, client: Int64) -> Bool:
 
 
 @pbft_rule(
-    "pbft.equivocation", "signed message", measured=True, method="messages by signer, phase, view and sequence number",
+    "pbft.equivocation",
+    "signed message",
+    measured=True,
+    method="messages by signer, phase, view and sequence number",
     reads=(),
-)  # fmt: skip
+)
 def equivocation(p: Pbft) -> Finding:
     """An honest replica never signs two different messages for one phase, view and sequence number."""
     pairs = p.contradictions
@@ -192,9 +202,11 @@ def equivocation(p: Pbft) -> Finding:
 
 
 @pbft_rule(
-    "pbft.prepared-certificate", "commit", method="pre-prepares and prepares before each first commit message",
+    "pbft.prepared-certificate",
+    "commit",
+    method="pre-prepares and prepares before each first commit message",
     reads=(),
-)  # fmt: skip
+)
 def prepared_certificate(p: Pbft) -> Finding:
     """An honest replica sends a commit only with a pre-prepare and matching prepares of a quorum."""
     claims = p.commits[(p.commits.process == p.commits.signer) & p.honest[p.commits.signer]]
@@ -210,8 +222,9 @@ def prepared_certificate(p: Pbft) -> Finding:
             return p.violation(
                 "commit-without-pre-prepare",
                 f"{name} sent a commit for {p.request(claim)}, although the primary had not proposed it.",
-                [(at, p.text(at))], facts={"replica": name},
-            )  # fmt: skip
+                [(at, p.text(at))],
+                facts={"replica": name},
+            )
         own = p.proposals[p.proposals.among(claim, "process", *MATCH)].at[:1]
         signers, events = _witness(p, claim, p.prepares, int(primary[i]))
         return p.violation(

@@ -34,8 +34,9 @@ def view_change(p: Pbft) -> Finding:
             "new-view-without-quorum",
             f"{_who_began(p, at)} view {p.view[at]} with view changes only from {listed(signers)}. It must have them "
             f"from {count(p.quorum, 'different replica')}.",
-            [(at, p.text(at))], facts={"view": p.view[at], "signers": signers, "needed": p.quorum},
-        )  # fmt: skip
+            [(at, p.text(at))],
+            facts={"view": p.view[at], "signers": signers, "needed": p.quorum},
+        )
 
     certain = [np.full(len(cases), True) for cases in (views, dropped, filled)]
     return together(
@@ -121,5 +122,6 @@ def _describe_filled(p: Pbft, entry: Entries) -> Violation:
         "gap-filled-with-request",
         f"{_who_began(p, at)} view {p.view[at]} with {request} at sequence number {number}, for which nothing was "
         "prepared. Such numbers must get the null request.",
-        [(at, p.text(at))], facts={"view": p.view[at], "sequence": number, "request": request},
-    )  # fmt: skip
+        [(at, p.text(at))],
+        facts={"view": p.view[at], "sequence": number, "request": request},
+    )

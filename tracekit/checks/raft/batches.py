@@ -283,9 +283,13 @@ def _side_by_side(trace: Trace, sections: Sections) -> Trace:
     processes = tuple(name_in_section(code // width, trace.processes[code % width]) for code in members.tolist())
     columns = {name: _in_sections(name, column, section) for name, column in _fields_of_rules(trace).items()}
     together = replace(
-        trace, processes=processes, components=0, process=process.astype(np.int32), columns=columns,
+        trace,
+        processes=processes,
+        components=0,
+        process=process.astype(np.int32),
+        columns=columns,
         run=replace(trace.run, other={}),
-    )  # fmt: skip
+    )
     return with_coverage_renamed(together, ((sections.own_name(name), name) for name in _all_names(together)))
 
 

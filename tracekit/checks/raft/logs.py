@@ -37,7 +37,7 @@ from tracekit.kernels.raft import (
     SNAPSHOT_TERM,
     TAKEN_FOR,
     TERM,
-)  # fmt: skip
+)
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.packed import Expanding, Packed, expanded, in_runs, packed_property
 from tracekit.trace.schema import Kind

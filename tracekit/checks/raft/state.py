@@ -23,10 +23,19 @@ from tracekit.trace.trace import Trace
 NOBODY = NO_ROLE = -2
 """The process has certainly not voted; the recorded role does not exist in Raft."""
 FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER, LEARNER = range(5)
-ROLES = {"follower": FOLLOWER, "pre-candidate": PRE_CANDIDATE, "candidate": CANDIDATE, "leader": LEADER,
-         "learner": LEARNER}  # fmt: skip
-ROLE_EVENTS = {"raft.become_follower": FOLLOWER, "raft.become_pre_candidate": PRE_CANDIDATE,
-               "raft.become_candidate": CANDIDATE, "raft.become_leader": LEADER}  # fmt: skip
+ROLES = {
+    "follower": FOLLOWER,
+    "pre-candidate": PRE_CANDIDATE,
+    "candidate": CANDIDATE,
+    "leader": LEADER,
+    "learner": LEARNER,
+}
+ROLE_EVENTS = {
+    "raft.become_follower": FOLLOWER,
+    "raft.become_pre_candidate": PRE_CANDIDATE,
+    "raft.become_candidate": CANDIDATE,
+    "raft.become_leader": LEADER,
+}
 STATE = ("raft.term", "raft.role", "raft.vote", "raft.commit", "raft.last_index", "raft.last_term", "raft.log_from",
          "raft.apply_index", "raft.voters", "raft.leader")  # fmt: skip
 """Fields that only a Raft server records."""

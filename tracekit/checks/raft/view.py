@@ -74,9 +74,13 @@ class Raft(ServerStates):
             return Finding(0, reasons=unknown)
         answers = self.unless_deferred(cases.at, past.assuming_whole(self.voters.quorum(cases.at, did), cases.at))
         return every(
-            cases, answers, describe, why.reworded(why + past.responses_clause),
-            rests_on=self.voters.rests_on + past.rests_on, method=f"{method}, {past.method}",
-        )  # fmt: skip
+            cases,
+            answers,
+            describe,
+            why.reworded(why + past.responses_clause),
+            rests_on=self.voters.rests_on + past.rests_on,
+            method=f"{method}, {past.method}",
+        )
 
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """The votes if an election went wrong, else every server's log at each step."""

@@ -55,9 +55,12 @@ class Requests:
         service = self.codes("span.service", self.begin)
         instance = self.codes("span.instance", self.begin)
         return Family(
-            self.codes("span.trace", self.begin) + 1, self.codes("span.id", self.begin), parent,
-            known[self.codes("span.kind", self.begin)].astype(np.int64), combined(service, instance),
-        )  # fmt: skip
+            self.codes("span.trace", self.begin) + 1,
+            self.codes("span.id", self.begin),
+            parent,
+            known[self.codes("span.kind", self.begin)].astype(np.int64),
+            combined(service, instance),
+        )
 
     @cached_property
     def start(self) -> Int64:

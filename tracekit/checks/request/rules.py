@@ -62,8 +62,14 @@ def time(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     whole = shown.moment["took"]
     where = f" and started work that finished after {duration(whole)}" if whole > r.took[slowest] else ""
     where += f", {duration(most['own'])} of it in {most['name']}" if len(shown.moment["spans"]) > 1 else ""
-    facts = {"requests": len(r.roots), "median_ns": median, "p99_ns": high, "slowest_ns": int(r.took[slowest]),
-             "slowest": r.event(slowest), "slowest_trace": r.text("span.trace", slowest)}  # fmt: skip
+    facts = {
+        "requests": len(r.roots),
+        "median_ns": median,
+        "p99_ns": high,
+        "slowest_ns": int(r.took[slowest]),
+        "slowest": r.event(slowest),
+        "slowest_trace": r.text("span.trace", slowest),
+    }
     slow = f"the slowest, {r.event(slowest)}, took {duration(int(r.took[slowest]))}{where}"
     return f"{count(len(r.roots), 'request')}{usual}; {slow}", facts, (shown,)
 
@@ -78,8 +84,13 @@ def failures(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]
     first = np.flatnonzero(r.failed & ~inner)
     in_request = r.failed[_request(r)[first]]
     causes, others = (_count_by(r, some, r.error) for some in (first[in_request], first[~in_request]))
-    facts = {"requests": len(r.roots), "failed": len(failed), "errors": int(r.failed.sum()),
-             "first": r.event(failed[0]) if len(failed) else None, "causes": dict(causes)}  # fmt: skip
+    facts = {
+        "requests": len(r.roots),
+        "failed": len(failed),
+        "errors": int(r.failed.sum()),
+        "first": r.event(failed[0]) if len(failed) else None,
+        "causes": dict(causes),
+    }
     remark = []
     if len(failed):
         share = f"{len(failed):,} of {count(len(r.roots), 'request')}"
@@ -138,8 +149,12 @@ def retries(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]
     again = calls[retried(combined(parent, _query_codes(r, calls)), r.start[calls], r.end[calls], r.failed[calls])]
     fan_out = np.bincount(parent)
     widest = int(np.argmax(fan_out))
-    facts = {"retries": len(again), "fan_out": int(fan_out[widest]), "widest": r.event(widest),
-             "first": r.event(again[0]) if len(again) else None}  # fmt: skip
+    facts = {
+        "retries": len(again),
+        "fan_out": int(fan_out[widest]),
+        "widest": r.event(widest),
+        "first": r.event(again[0]) if len(again) else None,
+    }
     remark = (
         f"{count(len(again), 'call')} retried after a failure: {_summarize(_count_by(r, again, r.name))}"
         if len(again)

@@ -49,13 +49,18 @@ def waterfall(r: Requests, root: int) -> Violation:
     shown = [span for span in order if span in chosen]
     bars = [
         {
-            "event": r.event(span), "process": r.process(span), "name": _label(r, span, root), "depth": depth[span],
-            "start": shares[span].start - shares[root].start, "end": shares[span].end - shares[root].start,
-            "own": shares[span].own, "failed": bool(r.failed[span]),
+            "event": r.event(span),
+            "process": r.process(span),
+            "name": _label(r, span, root),
+            "depth": depth[span],
+            "start": shares[span].start - shares[root].start,
+            "end": shares[span].end - shares[root].start,
+            "own": shares[span].own,
+            "failed": bool(r.failed[span]),
             "working": _working(shares[span], [shares[c] for c in children.get(span, ()) if c in shares], shares[root]),
         }
         for span in shown
-    ]  # fmt: skip
+    ]
     took = max(share.end for share in shares.values()) - shares[root].start
     outcome = f"{'failed after' if r.failed[root] else 'took'} {duration(int(r.took[root]))}"
     outcome += f"; the work that it started finished after {duration(took)}" if len(chain) > 1 else ""
@@ -66,9 +71,14 @@ def waterfall(r: Requests, root: int) -> Violation:
         f"{r.name(root)} ({count(len(spans), 'span')}) {outcome}.{searchable}",
         r.execution.witness(r.begin[shown]),
         facts={"trace": trace},
-        moment={"picture": "waterfall", "title": f"{r.name(root)}: {duration(took)}", "took": took, "spans": bars,
-                "others": len(order) - len(shown)},
-    )  # fmt: skip
+        moment={
+            "picture": "waterfall",
+            "title": f"{r.name(root)}: {duration(took)}",
+            "took": took,
+            "spans": bars,
+            "others": len(order) - len(shown),
+        },
+    )
 
 
 def _working(span: Share, children: Sequence[Share], root: Share) -> list[list[int]]:

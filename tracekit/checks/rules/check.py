@@ -97,9 +97,19 @@ def check(
 
     def register(function: CheckFunction) -> CheckFunction:
         REGISTERED[name] = Check(
-            name, function, applies, columns, measured, declared, search, asked,
-            why_not=why_not, only_measures=only_measures, on_request=on_request, superseded=superseded,
-        )  # fmt: skip
+            name,
+            function,
+            applies,
+            columns,
+            measured,
+            declared,
+            search,
+            asked,
+            why_not=why_not,
+            only_measures=only_measures,
+            on_request=on_request,
+            superseded=superseded,
+        )
         return function
 
     return register

@@ -278,9 +278,16 @@ def rule(
 
         occurs = applies or (lambda execution: domain_occurs(execution, prefix))
         return check(
-            name, applies=occurs, columns=columns, measured=measured, declared=declared or decides,
-            only_measures=only_measures, why_not=why_not, on_request=on_request, superseded=superseded,
-        )(judge)  # fmt: skip
+            name,
+            applies=occurs,
+            columns=columns,
+            measured=measured,
+            declared=declared or decides,
+            only_measures=only_measures,
+            why_not=why_not,
+            on_request=on_request,
+            superseded=superseded,
+        )(judge)
 
     return register
 

@@ -65,10 +65,13 @@ class Table:
             return None
         distinct = list(dict.fromkeys(self.values.values()))
         return {
-            "picture": "table", "title": title, "note": note, "columns": kept,
+            "picture": "table",
+            "title": title,
+            "note": note,
+            "columns": kept,
             "rows": {name: self.rows[name] for name in rows},
             "colours": {text: distinct.index(value) for text, value in self.values.items()},
-        }  # fmt: skip
+        }
 
 
 def _limit(names: list[str], marked: set[str]) -> list[str]:

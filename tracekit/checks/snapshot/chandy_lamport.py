@@ -26,9 +26,13 @@ def has_markers(execution: Execution) -> bool:
 
 
 @rule(
-    Snapshots, "snapshot.chandy-lamport", "snapshot", method="rule by rule", applies=has_markers,
+    Snapshots,
+    "snapshot.chandy-lamport",
+    "snapshot",
+    method="rule by rule",
+    applies=has_markers,
     reads=("snapshot.*", "message", "peer"),
-)  # fmt: skip
+)
 def chandy_lamport(s: Snapshots) -> Finding:
     """Snapshots with markers follow the algorithm's rules, and record a state the system can have been in."""
     return judge_markers(s)
@@ -38,9 +42,14 @@ def judge_markers(s: Snapshots) -> Finding:
     """Applies all rules to the snapshots that are taken with markers."""
     c = s.channels(s.marked)
     return judge(
-        s, c, *once(s, c), *marker_sending_rule(s, c), *marker_receiving_rule(s, c), *reliable_channels(s, c),
+        s,
+        c,
+        *once(s, c),
+        *marker_sending_rule(s, c),
+        *marker_receiving_rule(s, c),
+        *reliable_channels(s, c),
         *channel_states(s, c),
-    )  # fmt: skip
+    )
 
 
 def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
@@ -50,22 +59,32 @@ def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
     marker = c.marker_sent
     further = c.further_sent
     yield forbid(
-        s, c, "marker-before-recording",
+        s,
+        c,
+        "marker-before-recording",
         "{p} sent the marker of snapshot {s} to {q} before it recorded its own state. It must record its state first.",
-        "sender_recorded marker_sent", marker < state, absent="sender_recorded",
-    )  # fmt: skip
+        "sender_recorded marker_sent",
+        marker < state,
+        absent="sender_recorded",
+    )
     yield forbid(
-        s, c, "marker-not-sent",
+        s,
+        c,
+        "marker-not-sent",
         "{p} recorded its state for snapshot {s} but sent no marker to {q}. It must send one along every channel.",
-        "sender_recorded further_sent", (state < marker) & (marker == UNRECORDED) & ((further < UNRECORDED) | s.ended),
+        "sender_recorded further_sent",
+        (state < marker) & (marker == UNRECORDED) & ((further < UNRECORDED) | s.ended),
         absent="marker_sent",
-    )  # fmt: skip
+    )
     yield forbid(
-        s, c, "message-before-marker",
+        s,
+        c,
+        "message-before-marker",
         "{p} recorded its state for snapshot {s} and sent another message to {q} before the marker. The marker must "
         "go first, because {q} treats earlier messages as sent before the snapshot.",
-        "sender_recorded marker_sent further_sent", (state < marker) & (marker < UNRECORDED) & (further < marker),
-    )  # fmt: skip
+        "sender_recorded marker_sent further_sent",
+        (state < marker) & (marker < UNRECORDED) & (further < marker),
+    )
 
 
 def marker_receiving_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
@@ -75,12 +94,16 @@ def marker_receiving_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
     marker = c.marker_received
     further = c.went_on
     yield forbid(
-        s, c, "recorded-late",
+        s,
+        c,
+        "recorded-late",
         "{q} received a marker of snapshot {s} and handled other messages before it recorded its state. A process "
         "must record its state on the first marker.",
-        "marker_received receiver_recorded went_on", (marker < further) & (further < state),
-        absent="receiver_recorded", subject="receiver",
-    )  # fmt: skip
+        "marker_received receiver_recorded went_on",
+        (marker < further) & (further < state),
+        absent="receiver_recorded",
+        subject="receiver",
+    )
     yield forbid(
         s,
         c,
@@ -108,23 +131,33 @@ def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
     )
     c = c[(c.marker_sent < UNRECORDED) & (c.marker_received < UNRECORDED)]
     yield forbid(
-        s, c, "message-lost",
+        s,
+        c,
+        "message-lost",
         "{q} received the marker of snapshot {s} from {p}, but not {messages}, which {p} had sent before it. The "
         "algorithm needs reliable channels.",
-        "sent marker_sent marker_received", s.unreceived_before(c, c.marker_sent), by_loss=True,
-    )  # fmt: skip
+        "sent marker_sent marker_received",
+        s.unreceived_before(c, c.marker_sent),
+        by_loss=True,
+    )
     yield forbid(
-        s, c, "marker-overtook-message",
+        s,
+        c,
+        "marker-overtook-message",
         "{q} received the marker of snapshot {s} before {messages}, which {p} had sent earlier. The algorithm needs "
         "FIFO channels.",
-        "sent marker_sent received marker_received", s.traffic.late(c, c.marker_sent, c.marker_received),
-    )  # fmt: skip
+        "sent marker_sent received marker_received",
+        s.traffic.late(c, c.marker_sent, c.marker_received),
+    )
     yield forbid(
-        s, c, "message-overtook-marker",
+        s,
+        c,
+        "message-overtook-marker",
         "{q} received {messages} before the marker of snapshot {s}, which {p} had sent earlier. The algorithm needs "
         "FIFO channels.",
-        "marker_sent sent marker_received received", s.traffic.early(c, c.marker_sent, c.marker_received),
-    )  # fmt: skip
+        "marker_sent sent marker_received received",
+        s.traffic.early(c, c.marker_sent, c.marker_received),
+    )
 
 
 def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
@@ -135,32 +168,44 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
     marker = c.marker_received
     state = np.where(s.is_reported(c.channel_recorded), UNRECORDED - 1, c.channel_recorded)  # A collector logs it last.
     yield forbid(
-        s, c, "channel-not-recorded",
+        s,
+        c,
+        "channel-not-recorded",
         "{q} received the marker of snapshot {s} from {p} but never recorded the state of that channel.",
-        "marker_received", (c.receiver_recorded < UNRECORDED) & (marker < state) & (state == UNRECORDED) & s.ended,
+        "marker_received",
+        (c.receiver_recorded < UNRECORDED) & (marker < state) & (state == UNRECORDED) & s.ended,
         absent="channel_recorded",
-    )  # fmt: skip
+    )
     yield forbid(
-        s, c, "channel-closed-early",
+        s,
+        c,
+        "channel-closed-early",
         "{q} recorded the channel from {p} for snapshot {s} before its marker arrived. Every message that arrives "
         "before the marker belongs to the channel's state.",
-        "marker_received channel_recorded", state < marker, absent="marker_received",
-    )  # fmt: skip
+        "marker_received channel_recorded",
+        state < marker,
+        absent="marker_received",
+    )
     c = c[(marker < state) & (state < UNRECORDED) & (c.receiver_recorded < UNRECORDED)]
     if s.trace.run.is_described and not len(s.computation):  # The application's messages were left out on purpose.
         c = c[c.marker_received < c.receiver_recorded]
     yield from compare_channel_sums(s, c[s.sizes(c.channel_recorded) < 0])
     c = with_listed_messages(s, c)
     yield forbid(
-        s, c, "first-channel-not-empty",
+        s,
+        c,
+        "first-channel-not-empty",
         "{q} recorded {messages} in the channel from {p} for snapshot {s}. This channel must be empty, because {q} "
         "recorded its own state on the marker from {p}.",
         "marker_received receiver_recorded channel_recorded",
-        (c.marker_received < c.receiver_recorded) & (s.sizes(c.channel_recorded) > 0), names=s.names_in(c),
-    )  # fmt: skip
+        (c.marker_received < c.receiver_recorded) & (s.sizes(c.channel_recorded) > 0),
+        names=s.names_in(c),
+    )
     c = c[c.marker_received > c.receiver_recorded]
     yield from compare_channel_states(
-        s, c, s.received_between(c, c.receiver_recorded, c.marker_received),
+        s,
+        c,
+        s.received_between(c, c.receiver_recorded, c.marker_received),
         "The channel's state consists of the messages that arrive after {q} records its state and before the marker.",
         "{q} recorded the messages of the channel from {p} for snapshot {s} in a different order than they arrived.",
-    )  # fmt: skip
+    )

@@ -37,12 +37,18 @@ def compare_channel_sums(s: Snapshots, c: Channels) -> Iterator[Finding]:
         ("phantom-message-in-channel", recorded > arrived, ~s.whole(c)),
     ):
         yield forbid(
-            s, c, anomaly,
+            s,
+            c,
+            anomaly,
             "{q} recorded {recorded} in the channel from {p} for snapshot {s}, but {arrived} arrived between the "
-            "recording of its state and the marker.", "receiver_recorded marker_received channel_recorded", broken,
-            doubt=doubt, why=Statement(Why.EVENTS_MISSING, "a message that was not recorded may explain it"),
-            certain=False, numbers={"recorded": recorded, "arrived": arrived},
-        )  # fmt: skip
+            "recording of its state and the marker.",
+            "receiver_recorded marker_received channel_recorded",
+            broken,
+            doubt=doubt,
+            why=Statement(Why.EVENTS_MISSING, "a message that was not recorded may explain it"),
+            certain=False,
+            numbers={"recorded": recorded, "arrived": arrived},
+        )
 
 
 def compare_channel_states(
@@ -80,11 +86,16 @@ def compare_channel_states(
         unclear |= some(unknown) & ~s.lists_names[c.receiver]
     shown = "sent receiver_recorded received marker_received channel_recorded"
     yield forbid(
-        s, c, "message-missing-in-channel",
-        f"{{q}} left {{messages}} out of the channel from {{p}} for snapshot {{s}}. {which}", shown,
-        (of[lacking], message[lacking[: len(message)]]), doubt=unclear, by_loss=True,
+        s,
+        c,
+        "message-missing-in-channel",
+        f"{{q}} left {{messages}} out of the channel from {{p}} for snapshot {{s}}. {which}",
+        shown,
+        (of[lacking], message[lacking[: len(message)]]),
+        doubt=unclear,
+        by_loss=True,
         why=Statement(Why.AMBIGUOUS, "the channel's state may list messages by other names (snapshot.item)"),
-    )  # fmt: skip
+    )
     yield forbid(
         s,
         c,

@@ -30,10 +30,14 @@ NO_EVIDENCE = (
 
 
 @rule(
-    Recorded, "snapshot.consistent", "snapshot", applies=lambda execution: RECORD in execution.trace.names,
-    superseded=lambda execution: has_markers(execution) or has_colors(execution), reads=("snapshot.id",),
+    Recorded,
+    "snapshot.consistent",
+    "snapshot",
+    applies=lambda execution: RECORD in execution.trace.names,
+    superseded=lambda execution: has_markers(execution) or has_colors(execution),
+    reads=("snapshot.id",),
     if_nothing_examined=NO_EVIDENCE,
-)  # fmt: skip
+)
 def consistent(r: Recorded) -> Finding:
     """The recorded states of each snapshot form a consistent cut, and add up to the total with their channels."""
     return judge_results(r)
@@ -56,14 +60,18 @@ def judge_results(r: Recorded) -> Finding:
         judged.append(f"a total of {totals.facts['conserved total']:,}")
     examined = max(cut_count, total_count)
     return together(
-        r, "state", *findings, _recorded_once(r), examined=examined,
+        r,
+        "state",
+        *findings,
+        _recorded_once(r),
+        examined=examined,
         by_unit={"snapshots": examined, "cuts": cut_count, "totals": total_count} if examined else {},
         reasons=(*unread, *_why_incomplete(r, examined)),
         facts={"unfinished": len(r.id) - complete, **(totals.facts if totals else {})},
         remark=f"{count(examined, 'snapshot')}, {listed(judged)}" if examined and judged else "",
         rests_on=tuple(assumption for finding in findings for assumption in finding.rests_on),
         method=cuts.method if cuts else "sums",
-    )  # fmt: skip
+    )
 
 
 def _has_evidence(r: Recorded) -> bool:

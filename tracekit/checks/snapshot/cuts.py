@@ -158,10 +158,15 @@ def _by_vectors(r: Recorded) -> Finding:
 
     unstamped = r.state_at[(r.state_at < UNRECORDED) & ~has_vector][:1]
     return never(
-        cases, describe, may_count_markers & ~is_witness, MAY_COUNT_MARKERS, certain=np.full(len(cases), True),
+        cases,
+        describe,
+        may_count_markers & ~is_witness,
+        MAY_COUNT_MARKERS,
+        certain=np.full(len(cases), True),
         reasons=tuple(Statement(Why.FIELD_MISSING, f"vclock is missing at {s.event(at)}") for at in unstamped),
-        rests_on=(CLOCKS_SKIP_MARKERS,) if len(cases) and not may_count_markers else (), method="vector clocks",
-    )  # fmt: skip
+        rests_on=(CLOCKS_SKIP_MARKERS,) if len(cases) and not may_count_markers else (),
+        method="vector clocks",
+    )
 
 
 def _may_count_markers(s: Snapshots, ahead: int, states: int) -> bool:

@@ -29,15 +29,19 @@ SHARES_MISSING = Statement(
     Why.FIELD_MISSING, "some recorded states do not give their share of the total (snapshot.value)"
 )
 ONCE = {
-    "sender_recorded": ("recorded-twice",
-    "{p} recorded its state {times} times for snapshot {s}. It must do so only once."),
-    "marker_sent": ("two-markers",
-    "{p} sent {q} {times} markers of snapshot {s}. Each channel must carry exactly one."),
+    "sender_recorded": (
+        "recorded-twice",
+        "{p} recorded its state {times} times for snapshot {s}. It must do so only once.",
+    ),
+    "marker_sent": (
+        "two-markers",
+        "{p} sent {q} {times} markers of snapshot {s}. Each channel must carry exactly one.",
+    ),
     "channel_recorded": (
         "channel-recorded-twice",
         "{q} recorded the channel from {p} {times} times for snapshot {s}. It must do so only once.",
     ),
-}  # fmt: skip
+}
 """What happens only once per snapshot, with the anomaly and the summary for a repeat."""
 
 
@@ -70,11 +74,16 @@ def forbid_crossings(
 ) -> Finding:
     """The violations of messages that cross a cut backward. For `doubt` and `why`, see `forbid`."""
     return forbid(
-        s, c, "inconsistent-cut",
+        s,
+        c,
+        "inconsistent-cut",
         "In snapshot {s}, the state of {q} includes the receipt of {messages}, but the state of {p} lacks the send. "
         "The system cannot have been in such a state.",
-        "sender_recorded sent received receiver_recorded", crossings, doubt=doubt, why=why,
-    )  # fmt: skip
+        "sender_recorded sent received receiver_recorded",
+        crossings,
+        doubt=doubt,
+        why=why,
+    )
 
 
 def total_conserved(s: Snapshots, whole: Channels) -> Finding:

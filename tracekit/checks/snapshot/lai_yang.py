@@ -29,9 +29,13 @@ def has_colors(execution: Execution) -> bool:
 
 
 @rule(
-    Snapshots, "snapshot.lai-yang", "snapshot", method="rule by rule", applies=has_colors,
+    Snapshots,
+    "snapshot.lai-yang",
+    "snapshot",
+    method="rule by rule",
+    applies=has_colors,
     reads=("snapshot.*", "message", "peer"),
-)  # fmt: skip
+)
 def lai_yang(s: Snapshots) -> Finding:
     """Snapshots with colored messages follow the algorithm's rules, and record a state the system can have been in."""
     return judge_colors(s)
@@ -89,36 +93,53 @@ def colors(s: Snapshots) -> Iterator[Finding]:
         return forbid(s, c, anomaly, sentence, shown, (np.arange(len(c)), number), absent=absent)
 
     yield rule(
-        "white-after-recording", color < sender, sender,
+        "white-after-recording",
+        color < sender,
+        sender,
         "{p} sent {messages} to {q} as white, although it had recorded its state for snapshot {s}. After that it must "
-        "send only red messages.", "sender_recorded sent",
-    )  # fmt: skip
+        "send only red messages.",
+        "sender_recorded sent",
+    )
     yield rule(
-        "red-before-recording", color > sender, color,
+        "red-before-recording",
+        color > sender,
+        color,
         "{p} sent {messages} to {q} as red before it recorded its state for snapshot {s}. Until then it must send "
-        "only white messages.", "sender_recorded sent", absent="sender_recorded",
-    )  # fmt: skip
+        "only white messages.",
+        "sender_recorded sent",
+        absent="sender_recorded",
+    )
     yield rule(
-        "red-message-taken-white", color > receiver, color,
+        "red-message-taken-white",
+        color > receiver,
+        color,
         "{q} processed the red {messages} from {p} before it recorded its state for snapshot {s}. A process must "
         "record its state before it processes a red message.",
-        "sent receiver_recorded received", absent="receiver_recorded",
-    )  # fmt: skip
+        "sent receiver_recorded received",
+        absent="receiver_recorded",
+    )
 
 
 def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
     """A channel's state is the white messages that q had not received when it turned red."""
     c = c[(c.sender_recorded < UNRECORDED) & (c.receiver_recorded < UNRECORDED)]
     yield forbid(
-        s, c, "channel-not-recorded", "{q} never recorded the channel from {p} for snapshot {s}.", "receiver_recorded",
-        (c.channel_recorded == UNRECORDED) & s.ended, absent="channel_recorded",
-    )  # fmt: skip
+        s,
+        c,
+        "channel-not-recorded",
+        "{q} never recorded the channel from {p} for snapshot {s}.",
+        "receiver_recorded",
+        (c.channel_recorded == UNRECORDED) & s.ended,
+        absent="channel_recorded",
+    )
     c = with_listed_messages(s, c)
     sender, receiver = s.cut(c)
     late = s.traffic.late(c, sender, receiver)
     lost = s.unreceived_before(c, sender)
     yield from compare_channel_states(
-        s, c, (np.append(late[0], lost[0]), np.append(late[1], lost[1])),
+        s,
+        c,
+        (np.append(late[0], lost[0]), np.append(late[1], lost[1])),
         "The channel's state consists of the messages that {p} sent before recording its state and {q} had not "
         "received before recording its own.",
-    )  # fmt: skip
+    )

@@ -271,9 +271,11 @@ class Snapshots(Timeline):
         at = np.append(sent, others)
         end = np.append(receipts, others)
         every = Messages(
-            at, np.append(receipts, np.full(len(others), UNRECORDED)),
-            np.append(self.peer[receipts], self.process[others]), np.append(self.process[receipts], self.peer[others]),
-        )  # fmt: skip
+            at,
+            np.append(receipts, np.full(len(others), UNRECORDED)),
+            np.append(self.peer[receipts], self.process[others]),
+            np.append(self.process[receipts], self.peer[others]),
+        )
         marker, own = (named[at] | named[end] for named in (self.named(MARKER), self.own))
         own[: len(again)] |= again
         member = np.append(self.members, True)

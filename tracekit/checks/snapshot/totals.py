@@ -136,12 +136,15 @@ def judge_totals(r: Recorded, has_cuts: bool) -> Finding | None:
     survives_gaps = (exceeds & (model is None)) | s.shows(s.present("snapshot.outgoing"))[r.members].all()
     is_established = examined and (model is None or not wrong)
     return Finding(
-        examined, wrong, lambda number: _describe(sums, number, total, model), reasons=reasons,
+        examined,
+        wrong,
+        lambda number: _describe(sums, number, total, model),
+        reasons=reasons,
         certain=np.flatnonzero(is_wrong & survives_gaps).tolist,
         locate=lambda numbers: r.state_at[list(numbers)].min(axis=1),
         rests_on=tuple(_assumptions(sums, is_right, is_wrong)),
         facts={"conserved total": total} if is_established else {},
-    )  # fmt: skip
+    )
 
 
 def _most_typical(sums: Sums) -> int:

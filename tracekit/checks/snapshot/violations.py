@@ -34,11 +34,22 @@ class Describer:
 
 
 def forbid(
-    s: Snapshots, c: Notes, anomaly: str, sentence: str, shown: str, broken: Bool | Pairs, *,
-    absent: str = "", doubt: Bool | bool = False, why: Statement | None = None, certain: bool = True,
-    names: Callable[[int], Sequence[str]] | None = None, subject: Subject = "channel", by_loss: bool = False,
+    s: Snapshots,
+    c: Notes,
+    anomaly: str,
+    sentence: str,
+    shown: str,
+    broken: Bool | Pairs,
+    *,
+    absent: str = "",
+    doubt: Bool | bool = False,
+    why: Statement | None = None,
+    certain: bool = True,
+    names: Callable[[int], Sequence[str]] | None = None,
+    subject: Subject = "channel",
+    by_loss: bool = False,
     numbers: Mapping[str, Int64] | None = None,
-) -> Finding:  # fmt: skip
+) -> Finding:
     """A rule that no channel from p to q may break.
 
     Parameters

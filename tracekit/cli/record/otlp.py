@@ -38,10 +38,13 @@ Examples:
     "--duration", type=Seconds(), help="Stop after this long, such as 30s. Default: record until you press Ctrl-C."
 )
 @click.option(
-    "-o", "--output", type=click.Path(dir_okay=False), default="spans.pb",
+    "-o",
+    "--output",
+    type=click.Path(dir_okay=False),
+    default="spans.pb",
     help="Write the spans to this file, as OTLP protobuf, or as a trace if the name ends in .parquet. Default: "
     "spans.pb.",
-)  # fmt: skip
+)
 @click.option(
     "--then",
     type=click.Choice(["analyze"]),
@@ -63,9 +66,12 @@ def command(port: int, duration: float | None, output: str, then: str | None) ->
         _listen(receiver, math.inf if duration is None else duration)
     if not receiver.spans:
         raise TracekitError(
-            "TK244", "no spans arrived", at=receiver.endpoint, found=_progress(receiver),
+            "TK244",
+            "no spans arrived",
+            at=receiver.endpoint,
+            found=_progress(receiver),
             help="the program must export over HTTP, not gRPC, and flush its spans before it exits",
-        )  # fmt: skip
+        )
     if received != Path(output):
         write_parquet(read_one([str(received)], ["otlp-protobuf"]), output)
         received.unlink()

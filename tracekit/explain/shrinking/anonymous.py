@@ -70,9 +70,12 @@ def anonymized(target: Target, trace: Trace) -> tuple[Target, Trace, tuple[str, 
                 renamed = replace(renamed, violation=violation, mark=replace(renamed.mark, cause=cause))
                 return renamed, anonymous, tuple(rewriter.notes())
     raise TracekitError(
-        "TK351", "once anonymized, the excerpt would not show the violation", at="--anonymize",
-        found=f"{target.mark.check}: {target.mark.anomaly}", help="nothing was written; shrink it without --anonymize",
-    )  # fmt: skip
+        "TK351",
+        "once anonymized, the excerpt would not show the violation",
+        at="--anonymize",
+        found=f"{target.mark.check}: {target.mark.anomaly}",
+        help="nothing was written; shrink it without --anonymize",
+    )
 
 
 def _ways(trace: Trace) -> tuple[Strings, ...]:
@@ -147,10 +150,14 @@ class _Rewriter:
         }
         processes = tuple(map(self.aliases.name, trace.processes))
         mark = replace(
-            mark, event=self.event(mark.event), original="", cause=None,
+            mark,
+            event=self.event(mark.event),
+            original="",
+            cause=None,
             coverage=None if mark.coverage is None else self._coverage(mark.coverage),
-            never=tuple(map(self._expression, mark.never)), inevitable=tuple(map(self._expression, mark.inevitable)),
-        )  # fmt: skip
+            never=tuple(map(self._expression, mark.never)),
+            inevitable=tuple(map(self._expression, mark.inevitable)),
+        )
         return replace(self.target, mark=mark), replace(trace, processes=processes, columns=columns, run=self._run())
 
     def event(self, name: str) -> str:
@@ -273,12 +280,17 @@ class _Rewriter:
             for process, clock in run.clocks.items()
         }
         return Run(
-            n=run.n, f=run.f, byzantine=tuple(map(name, run.byzantine)), clocks=clocks,
-            model=self._model(), model_inferred=run.model_inferred,
-            channels={key: run.channels[key] for key in CHANNELS if key in run.channels}, quiescent=run.quiescent,
+            n=run.n,
+            f=run.f,
+            byzantine=tuple(map(name, run.byzantine)),
+            clocks=clocks,
+            model=self._model(),
+            model_inferred=run.model_inferred,
+            channels={key: run.channels[key] for key in CHANNELS if key in run.channels},
+            quiescent=run.quiescent,
             bounds={key: run.bounds[key] for key in BOUNDS if key in run.bounds},
             broken_assumptions=(BROKEN,) if run.broken_assumptions else (),
-        )  # fmt: skip
+        )
 
     def _model(self) -> str | None:
         model = self.trace.run.model

@@ -90,9 +90,11 @@ class Excerpt:
                 export.write(self.trace, copy)
                 if self._target and not self._target.is_in_file(read_trace(copy)):
                     raise TracekitError(
-                        "TK351", f"written as {export.name}, the excerpt would not show the violation", at=str(path),
+                        "TK351",
+                        f"written as {export.name}, the excerpt would not show the violation",
+                        at=str(path),
                         help="write it as .parquet or .jsonl, which keep every column's type",
-                    )  # fmt: skip
+                    )
                 contents = copy.read_bytes()
         except OSError as error:
             raise unwritable("the excerpt", path, error) from None
@@ -103,9 +105,12 @@ def format_of(path: Path) -> str:
     """The export for an excerpt's file. Raises TracekitError TK304 if its format cannot hold the mark."""
     if path.suffix.lower() not in FORMATS:
         raise TracekitError(
-            "TK304", "an excerpt cannot be written in this format", at=str(path), want=".jsonl, .parquet or .csv",
+            "TK304",
+            "an excerpt cannot be written in this format",
+            at=str(path),
+            want=".jsonl, .parquet or .csv",
             help="other formats cannot mark the file as an excerpt, so it could be mistaken for a complete run",
-        )  # fmt: skip
+        )
     return FORMATS[path.suffix.lower()]
 
 
@@ -117,10 +122,12 @@ def excerpt_of(execution: Execution, settings: Settings, anonymize: bool, progre
     trace = _plain(execution, violation)
     if anonymize and target.mark.needs:
         raise TracekitError(
-            "TK351", "the excerpt cannot be anonymized", at="--anonymize",
+            "TK351",
+            "the excerpt cannot be anonymized",
+            at="--anonymize",
             found=f"it needs {target.mark.needs[0]}, and that code relies on the original names and values",
             help="shrink it without --anonymize",
-        )  # fmt: skip
+        )
     steps = (*violation.events, *(violation.cause.events if violation.cause else ()))
     pinned = [row for step in steps if (row := execution.trace.find(step.event)) is not None]
     budget = Budget(execution.options.budget_s)
@@ -135,9 +142,16 @@ def excerpt_of(execution: Execution, settings: Settings, anonymize: bool, progre
     (check,) = with_stored_cause([CheckResult(violations=(target.violation,))], target.mark)
     inputs = (*execution.trace.files, *map(Path, filter(None, [execution.trace.path])))
     return Excerpt(
-        target.marked(trace), replace(check.violations[0], check=violation.check), target.mark.events, minimal,
-        target.mark.coverage is None, target.mark.needs, notes, target, inputs,
-    )  # fmt: skip
+        target.marked(trace),
+        replace(check.violations[0], check=violation.check),
+        target.mark.events,
+        minimal,
+        target.mark.coverage is None,
+        target.mark.needs,
+        notes,
+        target,
+        inputs,
+    )
 
 
 def _first_violation(result: RunResult, execution: Execution, patterns: Sequence[str]) -> Violation:
@@ -223,10 +237,12 @@ def _minimize(searches: list[Search], execution: Execution) -> tuple[Search, boo
         if minimal or len(search.trace) < len(execution.trace):
             return search, minimal
     raise TracekitError(
-        "TK351", "shrinking stopped before any event could be removed", at="--budget",
+        "TK351",
+        "shrinking stopped before any event could be removed",
+        at="--budget",
         found=searches[0].target.violation.summary,
         help=f"nothing was written; try --budget {max(10 * budget.seconds, 60):g}s",
-    )  # fmt: skip
+    )
 
 
 def _variants(target: Target, trace: Trace, execution: Execution) -> Iterator[tuple[Target, Trace]]:

@@ -56,10 +56,14 @@ def read_text(path: Path) -> list[Trace]:
     keys, values = text.fields(b"[]!:=-", 2)
     txn = text.count(b"]", at)
     steps = Accesses(
-        runs(text.count(b"-", at)), txn, text.has(b":", at), column(keys),
-        _versions(values), text.has(b"!", text.find(b"]") + 1)[txn],
+        runs(text.count(b"-", at)),
+        txn,
+        text.has(b":", at),
+        column(keys),
+        _versions(values),
+        text.has(b"!", text.find(b"]") + 1)[txn],
         text.count(b"\n", at) + 1,
-    )  # fmt: skip
+    )
     return [with_lines(steps.trace_from_zero(path, "nil"), steps, "dbcop-text", data, r"^\s*-+\s*(?://.*\s*)?$")]
 
 

@@ -92,10 +92,15 @@ def _trace(path: Path, model: str, rows: list[tuple[str, str, str, str]], lines:
         "line": Column(lines[twice]),
     }
     trace = assemble(
-        columns, at=str(path), path=str(path), run=Run(model=model),
-        inferred=("each operation has its own client, because the file names no clients",
-                  "at equal times, an end comes before a start, as in fastlin"),
-    )  # fmt: skip
+        columns,
+        at=str(path),
+        path=str(path),
+        run=Run(model=model),
+        inferred=(
+            "each operation has its own client, because the file names no clients",
+            "at equal times, an end comes before a start, as in fastlin",
+        ),
+    )
     return rejects.close(trace, Clues(suspect=r"\d\s+\d+\s*$"))
 
 

@@ -192,9 +192,13 @@ def _split_at_lines(text: bytes) -> list[memoryview]:
 
 def _malformed_line(path: Path, data: bytes, index: int, want: str) -> TracekitError:
     return TracekitError(
-        "TK245", "a line of the history is malformed", at=f"{path}, line {index + 1}",
-        found=first_line(all_lines(data)[index].as_py()), want=want, help="correct the line, or copy the file again",
-    )  # fmt: skip
+        "TK245",
+        "a line of the history is malformed",
+        at=f"{path}, line {index + 1}",
+        found=first_line(all_lines(data)[index].as_py()),
+        want=want,
+        help="correct the line, or copy the file again",
+    )
 
 
 def starts_with_match(pattern: str, head: bytes) -> bool:
@@ -232,6 +236,10 @@ def unpack_at(data: bytes, at: Int64, dtype: str) -> NDArray[np.int64]:
 def malformed(at: str, found: str, want: str) -> TracekitError:
     """Returns error TK246: a history that is not line-based is malformed."""
     return TracekitError(
-        "TK246", "the history is malformed", at=at, found=found, want=want,
+        "TK246",
+        "the history is malformed",
+        at=at,
+        found=found,
+        want=want,
         help="copy the file again; tracekit explain transaction-histories describes the format",
-    )  # fmt: skip
+    )

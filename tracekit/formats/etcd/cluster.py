@@ -31,14 +31,22 @@ NO_CLUSTER = ("", "0")
 NEED_MESSAGES = ("raft.commit-quorum", "raft.snapshot-safety", "channel.*")
 NEED_LOGS = ("raft.election-safety", "raft.leader-*", "raft.vote-up-to-date", "raft.commit-current-term")
 NEED_WHOLE = ("raft.leader-quorum", "raft.vote-up-to-date", "raft.one-vote-per-term", "raft.term-monotonic")
-NEED_WALS = ("raft.log-matching", "raft.state-machine-safety", "raft.commit-*", "raft.truncate-on-conflict",
-             "raft.leader-append-only", "raft.leader-completeness")  # fmt: skip
+NEED_WALS = (
+    "raft.log-matching",
+    "raft.state-machine-safety",
+    "raft.commit-*",
+    "raft.truncate-on-conflict",
+    "raft.leader-append-only",
+    "raft.leader-completeness",
+)
 """The checks that cannot be decided without AppendEntries, which etcd does not record, or without one kind of file,
 or from excerpts."""
 INTERLEAVED = Guess(
-    Assumed.READER, "each member's log lines and write-ahead log are interleaved by term, vote and last entry",
-    "the write-ahead log has no timestamps", "",
-)  # fmt: skip
+    Assumed.READER,
+    "each member's log lines and write-ahead log are interleaved by term, vote and last entry",
+    "the write-ahead log has no timestamps",
+    "",
+)
 
 
 def as_fragment(path: Path, files: Sequence[File]) -> Trace:

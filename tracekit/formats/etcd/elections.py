@@ -98,10 +98,14 @@ class Elections:
         """Returns a step's event. A response to a vote request gives two, since the request is received first."""
         state = ("term", "commit", "last_term", "last_index")
         event: Event = {
-            "process": self.name(member), "kind": "internal", "name": "raft.state", "time_ns": step.time_ns,
-            "source": self.sources[step.path], "line": step.line,
+            "process": self.name(member),
+            "kind": "internal",
+            "name": "raft.state",
+            "time_ns": step.time_ns,
+            "source": self.sources[step.path],
+            "line": step.line,
             **{f"raft.{field}": value for field in state if (value := getattr(step, field)) >= 0},
-        }  # fmt: skip
+        }
         if step.voters:
             voters, outgoing = ([self.name(voter) for voter in group] for group in step.configuration)
             event |= {"name": "raft.apply_configuration", "raft.voters": voters, "raft.voters_outgoing": outgoing}

@@ -104,10 +104,12 @@ def read(path: Path) -> list[Trace]:
         raise wrong_format(path, NAME, found, f"records such as  {EXAMPLE}")
     if requests and path.is_file() and path.absolute().parent.name.startswith("client-"):
         raise TracekitError(
-            "TK236", "this file holds only one client of a robustness report", at=str(path),
+            "TK236",
+            "this file holds only one client of a robustness report",
+            at=str(path),
             found="operations that may read what other clients wrote",
             help=f"name the report's folder: {shell.command('analyze', path.absolute().parent.parent)}",
-        )  # fmt: skip
+        )
     if all(access.f == "write" for request in requests for access in request.accesses):
         builder.run = replace(builder.run, undecidable=("consistency.linearizable",))  # only watches saw the writes
     inferred = (INFERRED,) * bool(requests)
@@ -158,10 +160,11 @@ def _records(data: bytes) -> Iterator[tuple[int, bytes]]:
 def _watch(record: Any, flags_creation: bool) -> Iterator[Row]:
     request = record["Request"]
     yield {
-        "name": "watch.create", "watch.key": typed(request.get("Key", ""), str),
+        "name": "watch.create",
+        "watch.key": typed(request.get("Key", ""), str),
         "watch.prefix": typed(request.get("WithPrefix", False), bool),
         "watch.revision": natural(max(request.get("Revision", 0), 0)),
-    }  # fmt: skip
+    }
     for number, response in enumerate(record.get("Responses") or (), 1):
         time = natural(response.get("Time", 0))
         for event in response.get("Events") or ():
@@ -175,12 +178,14 @@ def _change(event: Any, flags_creation: bool) -> Row:
     kind = TYPES[event.get("Type")]
     before = event.get("PrevValue")
     return {
-        "watch.key": typed(event["Key"], str), "watch.revision": natural(event["Revision"]), "watch.type": kind,
+        "watch.key": typed(event["Key"], str),
+        "watch.revision": natural(event["Revision"]),
+        "watch.type": kind,
         "watch.value": orjson.dumps(_value(event)).decode() if kind == "put" and "Value" in event else None,
         "watch.created": typed(event.get("IsCreate", False), bool) if flags_creation else None,
         "watch.previous_revision": natural(before.get("ModRevision", 0)) if before else None,
         "watch.previous_value": orjson.dumps(_value(before)).decode() if before else None,
-    }  # fmt: skip
+    }
 
 
 def _request(record: Any, origin: Row) -> Request:
@@ -196,11 +201,13 @@ def _request(record: Any, origin: Row) -> Request:
     elif request["Type"] not in ("leaseGrant", "leaseRevoke", "defragment", "compact"):
         raise ValueError(request["Type"])
     return Request(
-        {"process": f"c{natural(record['ClientId'])}", **origin}, natural(record["Call"]),
+        {"process": f"c{natural(record['ClientId'])}", **origin},
+        natural(record["Call"]),
         natural(record["Return"]) if responded else None,
-        natural(output["Revision"]) if responded and accesses else None, accesses,
+        natural(output["Revision"]) if responded and accesses else None,
+        accesses,
         typed(request["LeaseRevoke"]["LeaseID"], int) if request["Type"] == "leaseRevoke" else 0,
-    )  # fmt: skip
+    )
 
 
 def _transaction(txn: Any, response: Any) -> Iterator[Access]:
@@ -278,9 +285,15 @@ def _history(requests: list[Request]) -> Iterator[Row]:
     for number, (_, access) in enumerate(writes):
         if revocation := revocations.get(access.lease):
             yield {
-                **revocation.origin, "process": "leases", "op": number, "kind": "invoke", "time_ns": revocation.start,
-                "f": "cas", "key": access.key, "value": orjson.dumps([access.value, None]).decode(),
-            }  # fmt: skip
+                **revocation.origin,
+                "process": "leases",
+                "op": number,
+                "kind": "invoke",
+                "time_ns": revocation.start,
+                "f": "cas",
+                "key": access.key,
+                "value": orjson.dumps([access.value, None]).decode(),
+            }
 
 
 FORMAT = Format(

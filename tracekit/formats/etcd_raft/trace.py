@@ -52,9 +52,11 @@ EXAMPLE = (
     '"state":{"term":2,"vote":"2","commit":5},"role":"StateLeader","log":5,"conf":[["1","2","3"],[]]}}'
 )
 ROLES = {
-    "StateFollower": "follower", "StatePreCandidate": "pre-candidate", "StateCandidate": "candidate",
+    "StateFollower": "follower",
+    "StatePreCandidate": "pre-candidate",
+    "StateCandidate": "candidate",
     "StateLeader": "leader",
-}  # fmt: skip
+}
 NAMES = {
     "InitState": "raft.init", "BecomeCandidate": "raft.become_candidate", "BecomeFollower": "raft.become_follower",
     "BecomeLeader": "raft.become_leader", "Commit": "raft.commit", "Replicate": "raft.propose",
@@ -71,10 +73,11 @@ INFERRED = (
         Assumed.READER,
         "messages are matched by content, identical ones arrive in the order sent, and any extra copy duplicates the "
         "last one",
-        "they have no ids", "",
+        "they have no ids",
+        "",
     ),
     "the terms of log entries are reconstructed from log lengths and messages, and their commands are not recorded",
-)  # fmt: skip
+)
 CLUES = Clues(suspect=r'"(?:nid|role|conf)": ?["\[]|"tag": ?"trace"', may_be_torn=True)
 NOT_JSON = "not JSON"
 NEED_CONTENTS = ("raft.log-matching", "raft.state-machine-safety")
@@ -144,9 +147,14 @@ class _Rows:
         process = event.process
         message = event.message
         row: dict[str, Any] = {
-            "process": process, "kind": "internal", "time_ns": event.time_ns, "source": self.source, "line": event.line,
-            "raft.role": ROLES[event.role], "raft.last_index": event.length,
-        }  # fmt: skip
+            "process": process,
+            "kind": "internal",
+            "time_ns": event.time_ns,
+            "source": self.source,
+            "line": event.line,
+            "raft.role": ROLES[event.role],
+            "raft.last_index": event.length,
+        }
         if event.name == "InitState":
             row["kind"] = "restart" if process in self.started else "internal"
             self.loading.add(process)
@@ -241,10 +249,19 @@ def _parse_event(event: dict[str, Any], ts: object, number: int) -> Event:
     if not (isinstance(conf, list) and len(conf) == 2 and all(_is_texts(group or []) for group in conf)):
         raise TypeError("conf")
     return Event(
-        number, name, _text(event, "nid"), _count(state, "term"), _text(state, "vote"), _count(state, "commit"), role,
-        _count(event, "log"), (list(conf[0] or []), list(conf[1] or [])), message, _nanoseconds(ts),
+        number,
+        name,
+        _text(event, "nid"),
+        _count(state, "term"),
+        _text(state, "vote"),
+        _count(state, "commit"),
+        role,
+        _count(event, "log"),
+        (list(conf[0] or []), list(conf[1] or [])),
+        message,
+        _nanoseconds(ts),
         _changes(event),
-    )  # fmt: skip
+    )
 
 
 def _changes(event: dict[str, Any]) -> tuple[tuple[str, str], ...]:
@@ -259,10 +276,18 @@ def _parse_message(event: dict[str, Any]) -> Message:
     if not isinstance(raw, dict) or raw.get("type") not in MESSAGES or not isinstance(raw.get("reject"), bool):
         raise TypeError("msg")
     return Message(
-        raw["type"], _count(raw, "term"), _text(raw, "from"), _text(raw, "to"), _count(raw, "entries"),
-        _count(raw, "logTerm"), _count(raw, "index"), _count(raw, "commit"), _text(raw, "vote"), raw["reject"],
+        raw["type"],
+        _count(raw, "term"),
+        _text(raw, "from"),
+        _text(raw, "to"),
+        _count(raw, "entries"),
+        _count(raw, "logTerm"),
+        _count(raw, "index"),
+        _count(raw, "commit"),
+        _text(raw, "vote"),
+        raw["reject"],
         _count(raw, "rejectHint"),
-    )  # fmt: skip
+    )
 
 
 def _text(fields: dict[str, Any], name: str) -> str:

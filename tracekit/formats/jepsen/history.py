@@ -213,10 +213,12 @@ def _clients(path: Path, process: Column, kind: Column, rows: _Rows, apart: bool
         row = int(unnamed[twice[0] + 1])
         (text,) = rows.maps.texts(np.array([row]))
         raise TracekitError(
-            "TK201", "the operations of this Jepsen history overlap, and have no :process",
-            at=f"{path}, line {rows.rejects.line_of(rows.lines)[row]}", found=shorten(text),
+            "TK201",
+            "the operations of this Jepsen history overlap, and have no :process",
+            at=f"{path}, line {rows.rejects.line_of(rows.lines)[row]}",
+            found=shorten(text),
             help="add the client to each map, as in :process 0, so that responses can be matched with invocations",
-        )  # fmt: skip
+        )
     else:
         ends = ~invoke if apart else info
         numbers = np.cumsum(ends) - ends
@@ -231,9 +233,12 @@ def _guess_clients(path: Path, with_invocations: bool) -> Guess:
     if not with_invocations:
         return Guess(Assumed.READER, "each operation has its own client", "no :process", declare)
     other = Alternative(
-        "each operation has its own client", "the history has no :process", declare,
-        lambda: read_excerpt(path, Excerpt(), apart=True), reverses=(VIOLATION,),
-    )  # fmt: skip
+        "each operation has its own client",
+        "the history has no :process",
+        declare,
+        lambda: read_excerpt(path, Excerpt(), apart=True),
+        reverses=(VIOLATION,),
+    )
     return Guess(
         Assumed.READER,
         "there is a single client",

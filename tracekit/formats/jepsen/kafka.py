@@ -89,9 +89,12 @@ def _restate(history: Trace, f: Column, ellipses: Int64, stay: bool) -> Trace:
     if not stay and any(client.is_unsure for client in clients.values()):
         declare = "include each consumer's :assign or :subscribe"
         other = Alternative(
-            "they were assigned their keys", "the history does not show how they got their keys", declare,
-            lambda: _restate(history, f, ellipses, stay=True), reverses=(PASS,),
-        )  # fmt: skip
+            "they were assigned their keys",
+            "the history does not show how they got their keys",
+            declare,
+            lambda: _restate(history, f, ellipses, stay=True),
+            reverses=(PASS,),
+        )
         guess = Guess(
             Assumed.READER, "consumers may change position between polls", "as subscribers do", declare, [other]
         )
@@ -178,9 +181,11 @@ class _Client:
             for offset, record in records if kind is Kind.OK else ():
                 self.has_records = True
                 yield {
-                    "name": "partition.deliver", "partition.name": partition, "partition.offset": natural(offset),
+                    "name": "partition.deliver",
+                    "partition.name": partition,
+                    "partition.offset": natural(offset),
                     "partition.record": _text(record),
-                }  # fmt: skip
+                }
 
 
 def _partition(key: Any) -> str:

@@ -98,9 +98,13 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> list[Trace]:
     spans = find_all(LINE, data, 0, len(data))
     if not len(spans) and SETUP.search(data):
         raise TracekitError(
-            "TK201", "this Jepsen log has no operations", at=str(path), found="a test that ended during its setup",
-            help="the end of the log may say why; if the test did run, name its history.edn", kind=ErrorKind.EMPTY_FILE,
-        )  # fmt: skip
+            "TK201",
+            "this Jepsen log has no operations",
+            at=str(path),
+            found="a test that ended during its setup",
+            help="the end of the log may say why; if the test did run, name its history.edn",
+            kind=ErrorKind.EMPTY_FILE,
+        )
     if not len(spans):
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
     starts = np.array([data.rfind(b"\n", 0, match.start()) + 1 for match in SETUP.finditer(data)], np.int64)
@@ -142,8 +146,10 @@ def _history(path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds:
         n: column.take(kept) for n, column in columns.items() if n in (*REQUIRED, "value") or column.present[kept].any()
     }
     columns |= {
-        "index": Column(np.arange(len(kept))), "line": Column(lines[kept]), "source": constant(path.name, len(kept))
-    }  # fmt: skip
+        "index": Column(np.arange(len(kept))),
+        "line": Column(lines[kept]),
+        "source": constant(path.name, len(kept)),
+    }
     recovery = data.find(RECOVERY, begin, end)
     if recovery >= 0:
         excerpt.keep.append(int(np.searchsorted(feeds, recovery)) + 1)
@@ -200,9 +206,15 @@ def _columns(data: bytes, spans: Int64) -> tuple[dict[str, AnyColumn], tuple[str
     error[_begins_with_colon(data, error), 0] += 1
     bad: dict[int, str] = {}
     columns, inferred = operation_columns(
-        source, value, process=texts_at(data, process), kind=kinds, f=texts_at(data, f), key=None, fault=fault,
+        source,
+        value,
+        process=texts_at(data, process),
+        kind=kinds,
+        f=texts_at(data, f),
+        key=None,
+        fault=fault,
         bad=bad.setdefault,
-    )  # fmt: skip
+    )
     return columns | {"error": texts_at(data, error)}, inferred, np.array(sorted(bad), np.int64)
 
 

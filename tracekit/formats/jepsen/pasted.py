@@ -73,10 +73,12 @@ def find_pasted(path: Path, data: bytes, suspect: str) -> Pasted | None:
     own = [span for span in spans if not has_results or not _is_cited(data, *span)]
     if not own and _KNOSSOS.search(data):
         raise TracekitError(
-            "TK201", "this is output from Knossos, not a history", at=str(path),
+            "TK201",
+            "this is output from Knossos, not a history",
+            at=str(path),
             found="the orders that it tried, without the operations before them",
             help="name history.edn or history.txt from the test's store, or paste its lines around these operations",
-        )  # fmt: skip
+        )
     kept = re.compile((_TYPE if has_results else suspect.encode()) + b"|" + ELLIPSIS.encode())
     chosen = set(own or spans)
     parts = []

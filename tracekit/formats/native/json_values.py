@@ -39,10 +39,15 @@ Want = str | Mapping[str, str] | None
 TRANSACTION: Mapping[str, str] = {"f": Type.TEXT, "key": KEY, "value": JSON, "version": Type.INT}
 
 ARROW: Mapping[str, pa.DataType] = {
-    "int64": pa.int64(), "float64": pa.float64(), "bool": pa.bool_(), "string": pa.string(),
-    "list<int64>": pa.list_(pa.int64()), "list<float64>": pa.list_(pa.float64()), "list<bool>": pa.list_(pa.bool_()),
+    "int64": pa.int64(),
+    "float64": pa.float64(),
+    "bool": pa.bool_(),
+    "string": pa.string(),
+    "list<int64>": pa.list_(pa.int64()),
+    "list<float64>": pa.list_(pa.float64()),
+    "list<bool>": pa.list_(pa.bool_()),
     "list<string>": pa.list_(pa.string()),
-}  # fmt: skip
+}
 """The types that map directly to Arrow."""
 
 EMPTY = pa.list_(pa.null())
@@ -300,8 +305,11 @@ def _in_bulk(cells: Cells, want: str | None) -> pa.Array | None:
 
 
 _NATIVE_TYPES: Mapping[str, set[type]] = {
-    "int64": {int}, "float64": {int, float}, "bool": {bool}, "string": {str},
-}  # fmt: skip
+    "int64": {int},
+    "float64": {int, float},
+    "bool": {bool},
+    "string": {str},
+}
 
 
 def _types_of(values: Iterable[Any]) -> set[type]:

@@ -95,10 +95,13 @@ class Metadata:
         version = row.get("tracekit.version", VERSION)
         if type(version) is not int or not 1 <= version <= VERSION:
             raise TracekitError(
-                "TK108", "this version of tracekit cannot read the log's schema version", at=at,
-                found=f"tracekit.version {version!r:.40}", want=f"a number from 1 to {VERSION}",
+                "TK108",
+                "this version of tracekit cannot read the log's schema version",
+                at=at,
+                found=f"tracekit.version {version!r:.40}",
+                want=f"a number from 1 to {VERSION}",
                 help="upgrade tracekit",
-            )  # fmt: skip
+            )
         self._unclosed |= self.sections > 0 and not self._ended
         self.headers.append(line)
         for name in KNOWN:

@@ -211,9 +211,11 @@ class _Log:
                 continue
             if (is_header(row) if type(row) is dict else HEADER.match(line)) and too_deep(line.decode()):
                 raise TracekitError(
-                    "TK107", "the metadata is nested too deeply", at=f"{self.path}, line {number}",
+                    "TK107",
+                    "the metadata is nested too deeply",
+                    at=f"{self.path}, line {number}",
                     want=f"at most {MAX_DEPTH} levels",
-                )  # fmt: skip
+                )
             if type(row) is not dict:
                 self._classify_bad_line({})
                 self.torn = number, line

@@ -225,9 +225,12 @@ def _read_metadata(cells: Column, lines: Int64, metadata: Metadata) -> None:
             metadata.begin(dict(orjson.loads(str(cells.at(row)))), int(lines[row]))
         except (ValueError, TypeError):
             raise TracekitError(
-                "TK107", f"the column {CSV_METADATA} is damaged", at=f"{metadata.at}, line {lines[row]}",
-                want="a JSON object", help="convert the original log again",
-            ) from None  # fmt: skip
+                "TK107",
+                f"the column {CSV_METADATA} is damaged",
+                at=f"{metadata.at}, line {lines[row]}",
+                want="a JSON object",
+                help="convert the original log again",
+            ) from None
 
 
 def _type(name: str) -> Type | None:

@@ -237,10 +237,13 @@ def _parse(data: memoryview, header: Header) -> tuple[pa.Table, dict[int, str]]:
         ),
         pyarrow.csv.ParseOptions(delimiter=header.delimiter, newlines_in_values=True, invalid_row_handler=handle),
         pyarrow.csv.ConvertOptions(
-            check_utf8=False, column_types=dict.fromkeys(names, pa.string()), null_values=[""],
-            strings_can_be_null=True, quoted_strings_can_be_null=False,
+            check_utf8=False,
+            column_types=dict.fromkeys(names, pa.string()),
+            null_values=[""],
+            strings_can_be_null=True,
+            quoted_strings_can_be_null=False,
         ),
-    )  # fmt: skip
+    )
     return table, wrong
 
 

@@ -60,9 +60,14 @@ Records = Batch[list[dict[str, Any]]]
 
 
 def read_records(
-    path: Path, key: str, document: Callable[[Any, int], object], rejects: Rejects, block: int = BLOCK,
-    *, may_be_unclosed: bool = False,
-) -> Iterator[Records]:  # fmt: skip
+    path: Path,
+    key: str,
+    document: Callable[[Any, int], object],
+    rejects: Rejects,
+    block: int = BLOCK,
+    *,
+    may_be_unclosed: bool = False,
+) -> Iterator[Records]:
     """Yields batches of the objects in all arrays named `key`, and skips what is invalid or truncated. O(bytes).
 
     Parameters
@@ -80,9 +85,16 @@ def read_records(
 
 
 def read_batches(
-    path: Path, key: str, document: Callable[[Any, int], object], rejects: Rejects,
-    parse: Callable[[bytes], T | None], batch: int, block: int = BLOCK, *, may_be_unclosed: bool = False,
-) -> Iterator[Batch[T]]:  # fmt: skip
+    path: Path,
+    key: str,
+    document: Callable[[Any, int], object],
+    rejects: Rejects,
+    parse: Callable[[bytes], T | None],
+    batch: int,
+    block: int = BLOCK,
+    *,
+    may_be_unclosed: bool = False,
+) -> Iterator[Batch[T]]:
     """Does what `read_records` does with a custom parser.
 
     parse: gets a JSON array of about `batch` bytes, and returns None if it is invalid.
@@ -130,9 +142,7 @@ class _Reader:
         lines = np.empty(len(text) // 2 + 1, np.int64)
         self.state[PLACE] = 0
         kernel = kernels("json_records", work=len(text)).record_runs
-        run_count = kernel(
-            np.frombuffer(text, np.uint8), self.key, int(self.by_line), BATCH, self.state, runs, lines
-        )  # fmt: skip
+        run_count = kernel(np.frombuffer(text, np.uint8), self.key, int(self.by_line), BATCH, self.state, runs, lines)
         done = records = 0
         for start, end, held in runs[:run_count].tolist():
             self.around += text[done:start]

@@ -78,12 +78,22 @@ def add_spans(spans: Spans, batch: Messages, place: Int64, line: Int64, decode: 
     code = numbers_of(spread(status.integers(CODE), owners, len(batch)).fill_null(0))
     kind, start, end = (numbers_of(batch.integers(field).fill_null(0)) for field in (KIND, START, END))
     spans.add_columns(
-        {"trace": batch.ids(TRACE), "id": batch.ids(ID), "parent": batch.ids(PARENT), "name": batch.texts(NAME),
-         "error": pc.if_else(pc.equal(error, ""), None, error)},
-        {"kind": np.where(isin(kind, list(SpanKind)), kind, int(SpanKind.INTERNAL)),
-         "start": np.where(start > 0, start, NO_TIME), "end": np.where(end > 0, end, NO_TIME),
-         "failed": np.where(isin(code, (1, 2)), code - 1, -1), "place": place, "line": line},
-    )  # fmt: skip
+        {
+            "trace": batch.ids(TRACE),
+            "id": batch.ids(ID),
+            "parent": batch.ids(PARENT),
+            "name": batch.texts(NAME),
+            "error": pc.if_else(pc.equal(error, ""), None, error),
+        },
+        {
+            "kind": np.where(isin(kind, list(SpanKind)), kind, int(SpanKind.INTERNAL)),
+            "start": np.where(start > 0, start, NO_TIME),
+            "end": np.where(end > 0, end, NO_TIME),
+            "failed": np.where(isin(code, (1, 2)), code - 1, -1),
+            "place": place,
+            "line": line,
+        },
+    )
 
 
 def _add_attributes(spans: Spans, batch: Messages, decode: Callable[[bytes], Any]) -> None:

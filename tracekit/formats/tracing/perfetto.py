@@ -44,9 +44,14 @@ NAME = "perfetto"
 EXAMPLE = '{"traceEvents":[{"ph":"X","name":"work","pid":1,"tid":1,"ts":10,"dur":5}]}'
 SLICE, BEGIN, END, INSTANT, OUT, IN = range(6)
 PHASES = {
-    "X": (SLICE,), "B": (BEGIN,), "E": (END,), "s": (OUT,), "t": (IN, OUT), "f": (IN,),
+    "X": (SLICE,),
+    "B": (BEGIN,),
+    "E": (END,),
+    "s": (OUT,),
+    "t": (IN, OUT),
+    "f": (IN,),
     **dict.fromkeys("iIRbne", (INSTANT,)),
-}  # fmt: skip
+}
 """The entries for each phase. Asynchronous slices (b, n, e) may change threads, so their parts become instants."""
 OTHER_PHASES = tuple("MCPNODVvc()STpF=")
 """Metadata, counters, samples, objects, memory dumps and deprecated phases, which order no events."""
@@ -244,9 +249,13 @@ def _trace(path: Path, log: _Log, entries: Any) -> Trace:
     inferred = [f"{count(loose, 'flow event')} without a matching end, not used to order events"] * (loose > 0)
     inferred += [f"{count(log.skipped, 'record')} of counters, samples and objects ignored"] * (log.skipped > 0)
     return assemble(
-        columns, at=str(path), path=str(path), run=Run(system="Chrome trace"), set_aside=log.rejects.result(),
+        columns,
+        at=str(path),
+        path=str(path),
+        run=Run(system="Chrome trace"),
+        set_aside=log.rejects.result(),
         inferred=tuple(inferred),
-    )  # fmt: skip
+    )
 
 
 FORMAT = Format(

@@ -234,9 +234,12 @@ class _TraceMaker:
         self.kept = self._usable()
         kind = numbers["kind"]
         self.family = Family(
-            text["trace"].values[self.kept].astype(np.int64), text["id"].values[self.kept].astype(np.int64),
-            text["parent"].values[self.kept].astype(np.int64), kind[self.kept], numbers["place"][self.kept],
-        )  # fmt: skip
+            text["trace"].values[self.kept].astype(np.int64),
+            text["id"].values[self.kept].astype(np.int64),
+            text["parent"].values[self.kept].astype(np.int64),
+            kind[self.kept],
+            numbers["place"][self.kept],
+        )
         self._drop_duplicates()
         self.start = numbers["start"][self.kept]
         self.end = numbers["end"][self.kept]
@@ -296,9 +299,10 @@ class _TraceMaker:
         responded &= ~isin(called, caller[responded])
         back = np.flatnonzero(responded)
         return _Pairs(
-            np.concatenate([sender, called[back]]), np.concatenate([receiver, caller[back]]),
+            np.concatenate([sender, called[back]]),
+            np.concatenate([receiver, caller[back]]),
             np.arange(len(sender) + len(back)) >= len(sender),
-        )  # fmt: skip
+        )
 
     def _links(self) -> tuple[Int64, Int64]:
         """Returns the senders and receivers of the messages that links imply."""
@@ -310,7 +314,7 @@ class _TraceMaker:
         traces, ids = (
             _index_in(pc.ascii_lower(texts(names)), self.text[column].texts, -1)
             for names, column in ((trace, "trace"), (span, "id"))
-        )  # fmt: skip
+        )
         receiver = place[np.array(owner, np.int64)]
         sender = self.family.find(traces, ids)
         kind = self.family.kind
@@ -405,9 +409,11 @@ class _TraceMaker:
         """Builds the trace. Calls whose times would create a causal cycle do not become messages."""
         early = np.flatnonzero((self.end >= 0) & (self.end < self.start))
         self.spans.rejects.add_many(
-            self.number["line"][self.kept][early].tolist(), "the span ends before it begins", lambda k: "",
+            self.number["line"][self.kept][early].tolist(),
+            "the span ends before it begins",
+            lambda k: "",
             "span.duration_ns",
-        )  # fmt: skip
+        )
         self.end[early] = NO_TIME
         pairs = self._pairs()
         names, lane = self._lanes()
@@ -465,9 +471,13 @@ class _TraceMaker:
         if self.spans.links:
             columns["span.links"] = _only(self._link_texts().take(at), begins)
         return assemble(
-            columns, at=str(path), path=str(path), run=Run(system=format), set_aside=self.spans.rejects.result(),
+            columns,
+            at=str(path),
+            path=str(path),
+            run=Run(system=format),
+            set_aside=self.spans.rejects.result(),
             inferred=(*self.inferred, *self.spans.attributes.inferred),
-        )  # fmt: skip
+        )
 
 
 def _only(column: Column, rows: Bool) -> Column:

@@ -95,15 +95,19 @@ def read(path: Path) -> list[Trace]:
     lines = every.filter(valid).cast(pa.string())
     context = context.filter(valid)
     rest = pc.replace_substring_regex(lines, rf"{PROCESSES[0]}|{ISO}|\s*(?:traceparent[=:] ?)?{CONTEXT}", "")
-    table = pa.table({
-        "process": pc.coalesce(*(_find(lines, pattern) for pattern in PROCESSES), path.name.split(".")[0] or path.name),
-        "name": pc.coalesce(_find(lines, MESSAGE), pc.utf8_trim_whitespace(rest)),
-        "time_ns": pc.coalesce(*(_times(_find(lines, pattern), unit) for pattern, unit in TIMES)),
-        "span.trace": pc.utf8_slice_codeunits(context, 0, 32),
-        "span.id": pc.utf8_slice_codeunits(context, 33),
-        "source": pa.repeat(path.name, len(lines)),
-        "line": numbers[valid],
-    })  # fmt: skip
+    table = pa.table(
+        {
+            "process": pc.coalesce(
+                *(_find(lines, pattern) for pattern in PROCESSES), path.name.split(".")[0] or path.name
+            ),
+            "name": pc.coalesce(_find(lines, MESSAGE), pc.utf8_trim_whitespace(rest)),
+            "time_ns": pc.coalesce(*(_times(_find(lines, pattern), unit) for pattern, unit in TIMES)),
+            "span.trace": pc.utf8_slice_codeunits(context, 0, 32),
+            "span.id": pc.utf8_slice_codeunits(context, 33),
+            "source": pa.repeat(path.name, len(lines)),
+            "line": numbers[valid],
+        }
+    )
     if not table["time_ns"].null_count:
         process = Values.of_texts(table["process"]).codes
         times = without_summer_time(numbers_of(table["time_ns"].combine_chunks()), process)

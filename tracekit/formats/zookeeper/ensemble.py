@@ -40,10 +40,12 @@ def _combine(fragments: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]
         for name, number in zip(trace.processes, np.bincount(trace.process).tolist(), strict=True):
             if name in latest and (first == latest[name][0] or first < latest[name][1]):
                 raise TracekitError(
-                    "TK235", "two files record the same period of one ZooKeeper server",
-                    at=f"{latest[name][2]}, {trace.path}", found=f"{name} in both",
+                    "TK235",
+                    "two files record the same period of one ZooKeeper server",
+                    at=f"{latest[name][2]}, {trace.path}",
+                    found=f"{name} in both",
                     help="omit one of them, and analyze each ensemble with a separate command",
-                )  # fmt: skip
+                )
             latest[name] = first, last, trace.path
             events[name] += number
         run = replace(trace.run, system=system)

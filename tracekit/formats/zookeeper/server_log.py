@@ -151,9 +151,13 @@ def _rows(data: bytes, rejects: Rejects) -> Iterator[Row]:
                 rejects.add(line, "the message is cut off or has an unknown form", text[layout.end() :])
                 continue
             yield {
-                "process": my_id and SERVER.format(my_id[1]), "name": name, "line": line, "time_ns": _time(text),
-                "zab.role": role, **{f"zab.{key}": int(hex_, 16) for key, hex_ in fields.groupdict().items() if hex_},
-            }  # fmt: skip
+                "process": my_id and SERVER.format(my_id[1]),
+                "name": name,
+                "line": line,
+                "time_ns": _time(text),
+                "zab.role": role,
+                **{f"zab.{key}": int(hex_, 16) for key, hex_ in fields.groupdict().items() if hex_},
+            }
 
 
 def _time(text: str) -> int | None:

@@ -123,12 +123,20 @@ def _transactions(path: Path, rejects: Rejects) -> pa.Table:
     zxid, time_ms, session, kind = (header[name].astype(np.int64) for name in ("zxid", "time_ms", "session", "type"))
     kinds, which = factorize(kind)
     operations = pa.array([OPERATIONS.get(code, f"type {code}") for code in kinds.tolist()], pa.string())
-    return pa.table({
-        "name": pa.repeat("zab.log", len(good)), "source": pa.repeat(path.name, len(good)), "line": good + 1,
-        "time_ns": time_ms * 10**6, "zab.zxid": zxid, "zab.epoch": zxid >> 32, "zab.digest": digests[good],
-        "zab.session": session, "zab.operation": operations.take(which),
-        "zab.path": _paths(data, start + HEADER, end, isin(kind, list(WITH_PATH))),
-    })  # fmt: skip
+    return pa.table(
+        {
+            "name": pa.repeat("zab.log", len(good)),
+            "source": pa.repeat(path.name, len(good)),
+            "line": good + 1,
+            "time_ns": time_ms * 10**6,
+            "zab.zxid": zxid,
+            "zab.epoch": zxid >> 32,
+            "zab.digest": digests[good],
+            "zab.session": session,
+            "zab.operation": operations.take(which),
+            "zab.path": _paths(data, start + HEADER, end, isin(kind, list(WITH_PATH))),
+        }
+    )
 
 
 def _gather(data: Bytes, offsets: Int64, size: int) -> Bytes:

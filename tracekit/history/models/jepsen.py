@@ -27,37 +27,55 @@ JEPSEN: Mapping[str, Workload] = {
     workload.name: workload
     for workload in (
         _workload(
-            "long-fork", "write read", "rw-register:initial=nil", "isolation.snapshot",
+            "long-fork",
+            "write read",
+            "rw-register:initial=nil",
+            "isolation.snapshot",
             "all readers see writes in one order",
             'write: [["w",0,1]]; read returns [["r",0,1],["r",1,null]]',
         ),
         _workload(
-            "dirty-reads", "write read", "rw-register:initial=-1", "isolation.read-committed",
+            "dirty-reads",
+            "write read",
+            "rw-register:initial=-1",
+            "isolation.read-committed",
             "nobody reads what an aborted transaction wrote",
             "write: the number to write to all rows; read returns the list of all rows: [3,3,3]",
         ),
         _workload(
-            "monotonic", "inc read", "rw-register:initial=-1", "isolation.strict-serializable",
+            "monotonic",
+            "inc read",
+            "rw-register:initial=-1",
+            "isolation.strict-serializable",
             "no counter appears to decrease",
             'inc: the key, and returns its new value, {"3":7}, or {}; read returns {"3":7,"4":-1}',
         ),
         _workload(
-            "sequential", "write read", "rw-register:initial=nil", "isolation.strong-session-serializable",
+            "sequential",
+            "write read",
+            "rw-register:initial=nil",
+            "isolation.strong-session-serializable",
             "a client's inserts become visible in program order",
             'write: the key; read returns the key and its subkeys, last one first: [7,[null,"7_1","7_0"]]',
         ),
         _workload(
-            "total-queue", "enqueue dequeue drain", "bag", "consistency.durability",
+            "total-queue",
+            "enqueue dequeue drain",
+            "bag",
+            "consistency.durability",
             "every enqueued element is dequeued at least once",
             "enqueue: the element; dequeue returns it; drain returns the list of remaining elements",
         ),
         _workload(
-            "set-full", "add read", "set", "consistency.durability",
+            "set-full",
+            "add read",
+            "set",
+            "consistency.durability",
             "every added element is in the final read",
             "add: the element; read returns the list of all elements",
         ),
     )
-}  # fmt: skip
+}
 
 
 def workload_named(model: str) -> Workload | None:

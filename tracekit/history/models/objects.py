@@ -127,13 +127,17 @@ def _counters(options: Mapping[str, str]) -> Specification:
     option = options["returns"]
     returns = {"new": ("new",), "old": ("old",), "nothing": ()}.get(option, ("new", "old"))
     return Specification(
-        UNTOUCHED, partial(_counter, returns=returns), frozenset({"read"}), _UPDATES,
+        UNTOUCHED,
+        partial(_counter, returns=returns),
+        frozenset({"read"}),
+        _UPDATES,
         {"add": _number, "increment": _number_or_null, "decrement": _number_or_null},
         {"read": _number_or_null, **dict.fromkeys(_UPDATES if returns else (), _count_or_acknowledgement)},
         lambda state: shown(_count(state)),
-        optional_results=_UPDATES, may_repeat=_UPDATES if option == "auto" else frozenset(),
+        optional_results=_UPDATES,
+        may_repeat=_UPDATES if option == "auto" else frozenset(),
         ignored_results=frozenset() if returns else _UPDATES,
-    )  # fmt: skip
+    )
 
 
 def _count_or_acknowledgement(value: Any) -> bool:
@@ -390,10 +394,15 @@ OBJECTS = (
         keyed=True,
         make=_fixed(
             Specification(
-                frozenset(), _set, frozenset({"read", "contains"}), frozenset({"add", "remove", "contains"}),
-                {}, {"read": _list_or_null, "contains": _flag},
+                frozenset(),
+                _set,
+                frozenset({"read", "contains"}),
+                frozenset({"add", "remove", "contains"}),
+                {},
+                {"read": _list_or_null, "contains": _flag},
                 lambda state: _list(sorted(state[0] if isinstance(state, tuple) else state, key=str)),
-                anything=(frozenset(), frozenset()), yes_or_no=frozenset({"add", "remove", "contains"}),
+                anything=(frozenset(), frozenset()),
+                yes_or_no=frozenset({"add", "remove", "contains"}),
                 optional_results=frozenset({"add", "remove"}),
             )
         ),
@@ -421,7 +430,11 @@ OBJECTS = (
         keyed=True,
         make=_fixed(
             Specification(
-                (), _stack, frozenset({"peek"}), frozenset({"push"}), describe=lambda s: _list(s[::-1]),
+                (),
+                _stack,
+                frozenset({"peek"}),
+                frozenset({"push"}),
+                describe=lambda s: _list(s[::-1]),
                 acknowledged=frozenset({"push"}),
             )
         ),
@@ -463,8 +476,14 @@ OBJECTS = (
         keyed=True,
         make=_fixed(
             Specification(
-                Record(), _multi_register, frozenset({"read"}), frozenset({"write"}), {"write": _record},
-                {"read": _record}, anything=Record({REST: True}), acknowledged=frozenset({"write"}),
+                Record(),
+                _multi_register,
+                frozenset({"read"}),
+                frozenset({"write"}),
+                {"write": _record},
+                {"read": _record},
+                anything=Record({REST: True}),
+                acknowledged=frozenset({"write"}),
             )
         ),
         begins=_registers,
@@ -480,4 +499,4 @@ OBJECTS = (
         make=_fixed(_log(())),
         values="append: the entry; read returns the list of all entries so far",
     ),
-)  # fmt: skip
+)

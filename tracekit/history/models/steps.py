@@ -85,8 +85,11 @@ class States:
         before = hash(self.states[state]) if foreign else 0
         result = self._step(state, argument)
         if foreign and hash(self.states[state]) != before:
-            raise self._model_error("step modified the state that it was given, instead of returning a new one", state,
-                               self.call_text(argument))  # fmt: skip
+            raise self._model_error(
+                "step modified the state that it was given, instead of returning a new one",
+                state,
+                self.call_text(argument),
+            )
         if isinstance(result, Refused) or result is Refused:
             self._known[state, argument] = ()
             return ()
@@ -147,9 +150,12 @@ class States:
 
     def _model_error(self, summary: str, state: int, call: str) -> TracekitError:
         return TracekitError(
-            "TK306", summary, at=f"model {self.name}", help="tracekit explain models describes what step must return",
+            "TK306",
+            summary,
+            at=f"model {self.name}",
+            help="tracekit explain models describes what step must return",
             found=f"{call} in the state {written(self.states[state])}".strip(),
-        )  # fmt: skip
+        )
 
 
 def calls_of(operations: Operations, model: Model, specification: Specification) -> Actions:

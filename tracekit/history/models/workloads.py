@@ -49,11 +49,18 @@ def _without(members: Members, member: Any) -> Members:
 
 def _bags(options: Mapping[str, str]) -> Specification:
     return Specification(
-        ((), ()), _bag, frozenset({"peek"}), frozenset({"enqueue", "ack", "nack"}), {}, {"drain": _list_or_null},
-        lambda state: _list((*state[0], *state[1])), drained={"drain": "dequeue"},
+        ((), ()),
+        _bag,
+        frozenset({"peek"}),
+        frozenset({"enqueue", "ack", "nack"}),
+        {},
+        {"drain": _list_or_null},
+        lambda state: _list((*state[0], *state[1])),
+        drained={"drain": "dequeue"},
         beside={"ack": {"dequeue": "receive"}, "nack": {"dequeue": "receive"}},
-        refusing=frozenset({"dequeue"} if options["fail"] == "empty" else ()), acknowledged=frozenset({"enqueue"}),
-    )  # fmt: skip
+        refusing=frozenset({"dequeue"} if options["fail"] == "empty" else ()),
+        acknowledged=frozenset({"enqueue"}),
+    )
 
 
 def _unique_id(state: bool, f: str, argument: Any, answer: Any) -> Any:
@@ -141,4 +148,4 @@ WORKLOADS = (
         begins=operator.index,
         values='transfer: ignored; read returns the balances of all accounts: {"a":10,"b":5}; initial: their sum',
     ),
-)  # fmt: skip
+)

@@ -92,6 +92,10 @@ class Block:
             for key, value in trace.run.other.items()
         }
         return replace(
-            trace, columns=columns, accounts=accounts, set_aside=SetAsides(trace.set_aside.counts, skipped),
-            run=replace(trace.run, other=other), inferred=with_evidence(trace.inferred, moved),
-        )  # fmt: skip
+            trace,
+            columns=columns,
+            accounts=accounts,
+            set_aside=SetAsides(trace.set_aside.counts, skipped),
+            run=replace(trace.run, other=other),
+            inferred=with_evidence(trace.inferred, moved),
+        )

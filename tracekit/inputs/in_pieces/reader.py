@@ -172,10 +172,12 @@ class LogReader:
     def state(self) -> dict[str, Any]:
         """Returns plain JSON from which another reader can carry on."""
         state = {
-            "path": str(self._path), "position": asdict(self._position), "format": self._choice,
+            "path": str(self._path),
+            "position": asdict(self._position),
+            "format": self._choice,
             "tails": [(asdict(position), data.decode("latin-1")) for position, data in self._tails],
             "stream": self._stream and self._stream.state(),
-        }  # fmt: skip
+        }
         return dict(json.loads(json.dumps(state)))
 
     def rotate(self, path: Path) -> None:

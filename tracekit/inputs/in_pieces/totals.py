@@ -171,10 +171,15 @@ def _sum(earlier: Account, later: Account) -> Account:
             key = frozenset(shape.fields)
         shapes[key] = replace(shapes[key], count=shapes[key].count + shape.count) if key in shapes else shape
     return Account(
-        later.source, later.reader, later.unit, earlier.total + later.total, earlier.used + later.used,
-        earlier.ignored + later.ignored, tuple(sorted(shapes.values(), key=lambda s: (s.count, not s.fields))),
+        later.source,
+        later.reader,
+        later.unit,
+        earlier.total + later.total,
+        earlier.used + later.used,
+        earlier.ignored + later.ignored,
+        tuple(sorted(shapes.values(), key=lambda s: (s.count, not s.fields))),
         templates=tuple(joint_uses([earlier, later])),
-    )  # fmt: skip
+    )
 
 
 def _account_from(entry: Mapping[str, Any]) -> Account:

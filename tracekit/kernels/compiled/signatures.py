@@ -18,11 +18,14 @@ Types = tuple[tuple[np.dtype[Any], int, bool] | None, ...]
 
 def signature(arguments: Iterable[Any]) -> Types:
     """The argument types for which a call is compiled. All integers and truth values count as one type."""
-    return tuple([
-        (value.dtype, value.ndim, value.flags.c_contiguous or value.strides[-1] == value.itemsize)
-        if isinstance(value, np.ndarray) else None
-        for value in map(as_array, arguments)
-    ])  # fmt: skip
+    return tuple(
+        [
+            (value.dtype, value.ndim, value.flags.c_contiguous or value.strides[-1] == value.itemsize)
+            if isinstance(value, np.ndarray)
+            else None
+            for value in map(as_array, arguments)
+        ]
+    )
 
 
 def as_array(argument: Any) -> Any:

@@ -36,9 +36,11 @@ def _uncontested_locks(run: Trace) -> Alternative | None:
     if len(unique(combine_codes(locks, holders))) > len(unique(locks)):
         return None
     return Alternative(
-        "that is not the name of the lock", "no lock ever has a second holder, so no grants were compared",
-        'correct `lock.name`; for a single lock, write "lock.name" = { constant = "lock" }', fields=("lock.name",),
-    )  # fmt: skip
+        "that is not the name of the lock",
+        "no lock ever has a second holder, so no grants were compared",
+        'correct `lock.name`; for a single lock, write "lock.name" = { constant = "lock" }',
+        fields=("lock.name",),
+    )
 
 
 def _other_subject(run: Trace) -> Alternative | None:
@@ -50,9 +52,11 @@ def _other_subject(run: Trace) -> Alternative | None:
     if shape is None:
         return None
     return Alternative(
-        "the log is about more than clocks and messages", f"{shape.place} was not understood: {shape.example}",
-        "map such lines", fields=shape.fields[:1],
-    )  # fmt: skip
+        "the log is about more than clocks and messages",
+        f"{shape.place} was not understood: {shape.example}",
+        "map such lines",
+        fields=shape.fields[:1],
+    )
 
 
 TESTS: Mapping[str, Callable[[Trace], Alternative | None]] = {

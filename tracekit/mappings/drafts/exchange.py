@@ -71,9 +71,10 @@ class Exchange(Parties):
         fitting = {
             (value, sender, receiver)
             for (value, named, receiver), sender in found
-            if named in (sender, None) and sender != receiver
+            if named in (sender, None)
+            and sender != receiver
             and not distinct.isdisjoint([(value, sender, receiver), (value, sender, None)])
-        }  # fmt: skip
+        }
         return len(fitting) / len(self.rows[RECEIVE]) if len(fitting) > 1 else 0
 
     def name_source(self, source: Source, act: str = RECEIVE) -> Source:

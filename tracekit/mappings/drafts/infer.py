@@ -138,10 +138,12 @@ def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[s
         kinds = _group(logs)
         if len(kinds) > 1:
             raise TracekitError(
-                "TK210", "one mapping cannot read logs of several kinds", at=str(kinds[1][0]),
+                "TK210",
+                "one mapping cannot read logs of several kinds",
+                at=str(kinds[1][0]),
                 found="; ".join(listed([path.name for path in kind]) for kind in kinds),
                 help="draft a mapping for each kind, then give --from once for each",
-            )  # fmt: skip
+            )
         for known in FORMATS:
             if known.scattered and not any(known.can_read(path, data) for path, data in logs.items()):
                 continue
@@ -245,10 +247,14 @@ def _without_damage(data: bytes) -> bytes:
 
 def _no_draft(path: Path, found: str) -> TracekitError:
     return TracekitError(
-        "TK210", "cannot draft a mapping for the log", at=str(path), found=found,
-        want="rows that say who did what", help="tracekit explain lines shows how to say what its lines mean",
+        "TK210",
+        "cannot draft a mapping for the log",
+        at=str(path),
+        found=found,
+        want="rows that say who did what",
+        help="tracekit explain lines shows how to say what its lines mean",
         kind=ErrorKind.UNKNOWN_FORMAT,
-    )  # fmt: skip
+    )
 
 
 def _annotate(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: str) -> Draft:

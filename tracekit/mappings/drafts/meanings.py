@@ -201,9 +201,11 @@ def _name(log: LogColumns, kind: str | None, *, raft: bool) -> list[str]:
     """Writes the line for an event's name. Raft's names are translated to those that its checks know."""
     columns = [path for path in (log.take(log.named("name")), kind) if path and path != MEANING]
     known = {
-        word: event for path in columns for word in log.words(path)
+        word: event
+        for path in columns
+        for word in log.words(path)
         if raft and (event := RAFT_EVENTS.get("".join(words(word))))
-    }  # fmt: skip
+    }
     if known:
         return assignment("name", [{"column": columns, "values": known, "keep": True}])
     return log.line("name", next((path for path in columns if path != kind), None))

@@ -26,8 +26,10 @@ from tracekit.trace.columns import matching, numbers_of
 MAX_SHAPES = 5000
 SIGNS = {"smr.command": "an applied entry", "raft.vote": "a vote", "f": "a call"}
 NAMES = {
-    "commit.txn": ("a transaction", "commit.decision"), "smr.index": ("an index", "smr.command"), "key": ("a key", "f"),
-}  # fmt: skip
+    "commit.txn": ("a transaction", "commit.decision"),
+    "smr.index": ("an index", "smr.command"),
+    "key": ("a key", "f"),
+}
 """By field, what it names, and the field that a line with that name may have recorded."""
 REPLICATION = r"(?i)replicat|\bappl(?:y|ies|ied|ying)\b|\bcommit"
 _INDEX = rf"""{labels_of("smr.index")}["'\s]*[=:# ]\s*\d"""

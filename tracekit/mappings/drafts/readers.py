@@ -264,9 +264,11 @@ def partition(s: Sentence) -> Reading | None:
     name = first(name, *dashed, s.value_after(action[1]))
     slots = {
         "partition,..." if action[0] in ("revoke", "assign") else "partition": name,
-        "offset": s.labelled("offset"), "topic": topic, "group": s.labelled("@group"),
+        "offset": s.labelled("offset"),
+        "topic": topic,
+        "group": s.labelled("@group"),
         "value": first(s.labelled("@payload"), s.value_after(action[1])),
-    }  # fmt: skip
+    }
     return Reading(f"partition.{action[0]}", action[1], slots)
 
 

@@ -54,8 +54,10 @@ PARTS = (
 GAPS = (" +-- : ", r" +(?:-+|[|:]) +", r"\s+", r"\s*")
 LOOKS = (
     *((expression, "time") for expression, _ in TIMES),
-    (r"/\S*", "path"), (r"[1-5]\d\d", "status"), (r"\d+(?:\.\d+)?(?:ns|us|µs|ms|s)", "took"),
-)  # fmt: skip
+    (r"/\S*", "path"),
+    (r"[1-5]\d\d", "status"),
+    (r"\d+(?:\.\d+)?(?:ns|us|µs|ms|s)", "took"),
+)
 """Words whose form shows what they are."""
 WORD = re.compile(r"\[[^\]]*\]|\S+")
 OPENING = "\"'([{<"

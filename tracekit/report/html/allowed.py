@@ -35,14 +35,16 @@ def explanations(result: RunResult, execution: Execution, articles: Sequence[Art
     rows = _nearest(execution.operations.row, [row for row in culprits if row is not None] or [0])
     return [
         {
-            "event": trace.event(row), "subject": why.subject.event, "check": why.check,
+            "event": trace.event(row),
+            "subject": why.subject.event,
+            "check": why.check,
             "sentences": plain([why.violation.summary] if why.violation else why.sentences),
             "order": [[step.event, plain(step.text), step.source] for step in why.order],
             "finding": anchors.get((why.check, why.violation.culprit), "") if why.violation else None,
             "assumes": plain(why.rests_on),
         }
         for row, why in explain(execution, result, rows[:MAX_OPERATIONS].tolist()).items()
-    ]  # fmt: skip
+    ]
 
 
 def _nearest(rows: Rows, centres: Sequence[int]) -> Rows:

@@ -86,10 +86,12 @@ def _fault_bands(execution: Execution) -> list[dict[str, Any]]:
     """A band for each of the longest faults, with one color and one entry in the legend for each sort."""
     times = execution.derive(Times)
     spans = [
-        (start, end, e.state) for e in episodes(execution.trace, execution.derive(fault_rows).tolist())
+        (start, end, e.state)
+        for e in episodes(execution.trace, execution.derive(fault_rows).tolist())
         if (start := times.at(e.start)) is not None
-        and (end := times.end - times.origin if e.end is None else times.at(e.end)) is not None and start < end
-    ]  # fmt: skip
+        and (end := times.end - times.origin if e.end is None else times.at(e.end)) is not None
+        and start < end
+    ]
     bands: list[dict[str, Any]] = []
     sorts: list[str] = []
     for start, end, state in sorted(spans, key=lambda span: span[0] - span[1])[:MAX_BANDS]:
@@ -97,11 +99,20 @@ def _fault_bands(execution: Execution) -> list[dict[str, Any]]:
         sorts += [state] if first else []
         bands.append(
             {
-                "type": "rect", "x0": start / 1e9, "x1": end / 1e9, "yref": "paper", "y0": 0, "y1": 1, "layer": "below",
-                "fillcolor": BAND_COLOURS[sorts.index(state) % len(BAND_COLOURS)], "line": {"width": 0},
-                "name": _label(state, 24), "legendgroup": _label(state, 24), "showlegend": first,
+                "type": "rect",
+                "x0": start / 1e9,
+                "x1": end / 1e9,
+                "yref": "paper",
+                "y0": 0,
+                "y1": 1,
+                "layer": "below",
+                "fillcolor": BAND_COLOURS[sorts.index(state) % len(BAND_COLOURS)],
+                "line": {"width": 0},
+                "name": _label(state, 24),
+                "legendgroup": _label(state, 24),
+                "showlegend": first,
             }
-        )  # fmt: skip
+        )
     return bands
 
 
@@ -139,14 +150,22 @@ def messages(execution: Execution) -> Figure | None:
     labels = [_label(names[p], 12) for p in busy.tolist()]
     shades = [f"rgba(30, 120, 220, {0.08 + 0.62 * value / counts.max():.2f})" for value in counts[used].tolist()]
     cells = {
-        "type": "bar", "x": receiver[used], "y": np.ones(used.sum(), np.int64), "base": sender[used] - 0.5, "width": 1,
-        "marker": {"color": shades}, "text": [f"{value:,}" for value in counts[used].tolist()],
-        "textposition": "inside", "insidetextanchor": "middle", "textangle": 0, "hoverinfo": "text",
+        "type": "bar",
+        "x": receiver[used],
+        "y": np.ones(used.sum(), np.int64),
+        "base": sender[used] - 0.5,
+        "width": 1,
+        "marker": {"color": shades},
+        "text": [f"{value:,}" for value in counts[used].tolist()],
+        "textposition": "inside",
+        "insidetextanchor": "middle",
+        "textangle": 0,
+        "hoverinfo": "text",
         "hovertext": [
             f"{labels[a]} to {labels[b]}: {count(value, 'message')}"
             for a, b, value in zip(sender[used].tolist(), receiver[used].tolist(), counts[used].tolist(), strict=True)
         ],
-    }  # fmt: skip
+    }
     ticks = {"tickvals": list(range(len(busy))), "ticktext": labels, "showgrid": False, "zeroline": False}
     return _figure(
         "Messages delivered, by sender (row) and receiver (column)",
@@ -213,10 +232,15 @@ def _ranges(title: str, bounds: list[tuple[str, float, float]], unit: dict[str, 
         return None
     names, low, high = zip(*bounds, strict=True)
     bars = {
-        "type": "bar", "orientation": "h", "base": low, "x": np.subtract(high, low), "y": list(range(len(names))),
-        "hovertext": [f"{name}: {a:.3g} to {b:.3g}" for name, a, b in bounds], "hoverinfo": "text",
+        "type": "bar",
+        "orientation": "h",
+        "base": low,
+        "x": np.subtract(high, low),
+        "y": list(range(len(names))),
+        "hovertext": [f"{name}: {a:.3g} to {b:.3g}" for name, a, b in bounds],
+        "hoverinfo": "text",
         "marker": {"line": {"width": 2, "color": "rgb(30, 120, 220)"}},  # Otherwise a tight bound would be invisible.
-    }  # fmt: skip
+    }
     return _figure(
         title,
         [bars],
@@ -239,9 +263,15 @@ def _dots(execution: Execution, rows: Int64, height: NDArray[Any], name: str) ->
         chosen = chosen[np.flatnonzero(np.diff(interval[chosen], append=MAX_POINTS))]
     events = [execution.trace.event(row) for row in rows[chosen].tolist()]
     return {
-        "type": "scatter", "mode": "markers", "name": _label(name, 24), "x": seconds[chosen], "y": height[chosen],
-        "customdata": events, "text": [_label(event, 60) for event in events], "hovertemplate": "%{text}: %{y}",
-    }  # fmt: skip
+        "type": "scatter",
+        "mode": "markers",
+        "name": _label(name, 24),
+        "x": seconds[chosen],
+        "y": height[chosen],
+        "customdata": events,
+        "text": [_label(event, 60) for event in events],
+        "hovertemplate": "%{text}: %{y}",
+    }
 
 
 def _over_time(title: str, times: Times, traces: list[dict[str, Any]], height: dict[str, Any]) -> Figure:

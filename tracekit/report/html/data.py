@@ -367,10 +367,14 @@ def _drawn(
         message = [columns.of(end) for end in step.message or ()]
         shown.append(
             {
-                "event": event, "number": number, "label": plain(step.text), "wrong": role in ("culprit", "rival"),
-                "cause": role == "cause", "message": message if message and None not in message else None,
+                "event": event,
+                "number": number,
+                "label": plain(step.text),
+                "wrong": role in ("culprit", "rival"),
+                "cause": role == "cause",
+                "message": message if message and None not in message else None,
             }
-        )  # fmt: skip
+        )
     picture = _picture(moment) if moment else None
     return {"verdict": verdict, "required": required, "steps": shown, "culprit": culprit, "moment": picture}
 

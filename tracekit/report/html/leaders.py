@@ -38,17 +38,32 @@ def leaders_picture(facts: Mapping[str, Any], execution: Execution) -> dict[str,
         for name, key in LISTS.items()
     }
     faults = [
-        {"state": e.state, "process": e.process, "groups": e.groups, "start": place_of_row(e.start),
-         "end": place_of_row(e.end), "from": execution.trace.event(e.start)}
-        for e in episodes(execution.trace, execution.derive(fault_rows).tolist()) if e.start != e.end
-    ]  # fmt: skip
+        {
+            "state": e.state,
+            "process": e.process,
+            "groups": e.groups,
+            "start": place_of_row(e.start),
+            "end": place_of_row(e.end),
+            "from": execution.trace.event(e.start),
+        }
+        for e in episodes(execution.trace, execution.derive(fault_rows).tolist())
+        if e.start != e.end
+    ]
     # The facts list only the first periods of a long run. Beyond them, an empty row would be a false statement.
     until = min(
-        (max(period["start"] for period in lists[key]) for name, key in LISTS.items()
-         if facts["totals"][name] > len(lists[key]) > 0), default=last,
-    )  # fmt: skip
+        (
+            max(period["start"] for period in lists[key])
+            for name, key in LISTS.items()
+            if facts["totals"][name] > len(lists[key]) > 0
+        ),
+        default=last,
+    )
     lists["faults"] = [fault for fault in faults if None not in (fault["start"], fault["end"])]
     return {
-        "picture": "leaders", "word": facts["term is called"], "unit": "ns" if timed else "", "last": last,
-        "until": until, **{key: [one for one in some if one["start"] <= until] for key, some in lists.items()},
-    }  # fmt: skip
+        "picture": "leaders",
+        "word": facts["term is called"],
+        "unit": "ns" if timed else "",
+        "last": last,
+        "until": until,
+        **{key: [one for one in some if one["start"] <= until] for key, some in lists.items()},
+    }

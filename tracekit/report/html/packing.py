@@ -43,9 +43,13 @@ def numbers(values: NDArray[Any]) -> dict[str, Any]:
     by_steps = len(zlib.compress(_planes(steps[sample])[1], 1)) < len(zlib.compress(_planes(offsets[sample])[1], 1))
     width, data = _planes(steps if by_steps else offsets)
     return {
-        "count": len(values), "origin": plain(low), "top": high - low, "width": width, "steps": by_steps,
+        "count": len(values),
+        "origin": plain(low),
+        "top": high - low,
+        "width": width,
+        "steps": by_steps,
         "data": compress(data),
-    }  # fmt: skip
+    }
 
 
 def floats(values: NDArray[np.float64]) -> dict[str, Any]:

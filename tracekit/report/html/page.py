@@ -134,13 +134,21 @@ def page(reports: Sequence[Report], size: int = SIZE, assets: str | None = None,
 def _template() -> jinja2.Template:
     environment = jinja2.Environment(
         loader=jinja2.FunctionLoader(static),
-        autoescape=True, trim_blocks=True, lstrip_blocks=True, undefined=jinja2.StrictUndefined,
+        autoescape=True,
+        trim_blocks=True,
+        lstrip_blocks=True,
+        undefined=jinja2.StrictUndefined,
         finalize=lambda value: value if isinstance(value, Markup) else visible(value),
-    )  # fmt: skip
+    )
     environment.filters |= {
-        "paragraphs": _paragraphs, "code_spans": _code_spans, "fact": _format_fact, "heading": _heading,
-        "without_finding": _without_finding, "extent": extent, "sentence": as_sentence,
-    }  # fmt: skip
+        "paragraphs": _paragraphs,
+        "code_spans": _code_spans,
+        "fact": _format_fact,
+        "heading": _heading,
+        "without_finding": _without_finding,
+        "extent": extent,
+        "sentence": as_sentence,
+    }
     return environment.get_template("page.html")
 
 

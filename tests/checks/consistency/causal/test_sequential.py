@@ -41,8 +41,13 @@ def explains(sessions: Program, found: CheckResult) -> bool:
         answered = [(t, i) for t, i in order if t == s and not ops[i].open]
         if answered != [(s, i) for i, op in enumerate(ops) if not op.open]:
             return False
-        if any((s, i) in order and order.index((s, i)) < order.index((s, b)) for i, op in enumerate(ops) if op.open
-               for b in range(i) if not ops[b].open):  # fmt: skip
+        if any(
+            (s, i) in order and order.index((s, i)) < order.index((s, b))
+            for i, op in enumerate(ops)
+            if op.open
+            for b in range(i)
+            if not ops[b].open
+        ):
             return False
     return True
 

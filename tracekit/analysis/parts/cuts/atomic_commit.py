@@ -32,8 +32,13 @@ def _shared(piece: Trace) -> Bool:
 
 CUTS = (
     ByColumn(
-        "by transaction", ("atomic-commit.*",), _rows, FIELDS, _fits, needs_all_sends=True,
+        "by transaction",
+        ("atomic-commit.*",),
+        _rows,
+        FIELDS,
+        _fits,
+        needs_all_sends=True,
         label=by("commit.txn", _shared),
     ),
     Cut("in one part, using only transactions and messages", ("atomic-commit.*",), columns=FIELDS),
-)  # fmt: skip
+)

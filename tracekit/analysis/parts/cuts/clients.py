@@ -138,15 +138,28 @@ CUTS = (
     ByColumn(
         "by key",
         (LINEARIZABLE, "consistency.eventual", "consistency.durability", "consistency.bounded-staleness"),
-        calls_and_faults, history_columns, _has_keys, agree=AGREED, label=_label_by_key,
+        calls_and_faults,
+        history_columns,
+        _has_keys,
+        agree=AGREED,
+        label=_label_by_key,
     ),
     InTime(
-        "by time", (LINEARIZABLE,), client_rows, history_columns, _has_registers, agree=AGREED,
-        carry=carry_registers, keeps_whole_run=True, count=_count,
+        "by time",
+        (LINEARIZABLE,),
+        client_rows,
+        history_columns,
+        _has_registers,
+        agree=AGREED,
+        carry=carry_registers,
+        keeps_whole_run=True,
+        count=_count,
     ),
     Cut(
         "in one part, using only the clients' events",
         ("consistency.[!s]*", "consistency.sequential", "session.*", "isolation.*"),
-        calls_and_faults, history_columns, _ignores_messages,
+        calls_and_faults,
+        history_columns,
+        _ignores_messages,
     ),
-)  # fmt: skip
+)

@@ -60,14 +60,22 @@ def _label_by_call(piece: Trace, final: bool) -> Labels:
 
 CUTS = (
     ByColumn(
-        "by key, with the ring", ("dht.replication", "dht.durability"),
-        lambda piece: _of_ring(piece) | piece.named(*OF_KEYS), FIELDS, _has_ends, needs_all_sends=True,
+        "by key, with the ring",
+        ("dht.replication", "dht.durability"),
+        lambda piece: _of_ring(piece) | piece.named(*OF_KEYS),
+        FIELDS,
+        _has_ends,
+        needs_all_sends=True,
         label=_label_by_key,
     ),
     ByColumn(
-        "by lookup, with the ring", ("dht.lookup",), columns=FIELDS, fits=_is_timed, needs_all_sends=True,
+        "by lookup, with the ring",
+        ("dht.lookup",),
+        columns=FIELDS,
+        fits=_is_timed,
+        needs_all_sends=True,
         label=_label_by_call,
     ),
     Cut("in one part, using only the ring", ("dht.ring",), _of_ring, FIELDS, _has_ends, needs_all_sends=True),
     Cut("in one part, using only the ring, keys and messages", ("dht.*",), columns=FIELDS),
-)  # fmt: skip
+)

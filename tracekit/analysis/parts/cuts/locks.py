@@ -32,17 +32,20 @@ def _fits(sample: Execution) -> bool:
     events = trace.named(*EVENTS)
     grants = trace.named("lock.grant")
     return (
-        bool(grants.any() or "f" not in trace) and bool((locks.lock >= 0).any())
+        bool(grants.any() or "f" not in trace)
+        and bool((locks.lock >= 0).any())
         and keeps_order(trace)
-        and not trace.named("lock.keep", "lock.lack").any() and "lease_ns" not in trace.run.bounds
+        and not trace.named("lock.keep", "lock.lack").any()
+        and "lease_ns" not in trace.run.bounds
         and not any(sample.derive(holdings).vague.any() for holdings in (decided, held))
         and not (locks.mode == UNCLEAR).any()
-        and all_or_none(trace, events, "lock.name") and evenly_timed(sample, events)
+        and all_or_none(trace, events, "lock.name")
+        and evenly_timed(sample, events)
         and all_or_none(trace, trace.named("lock.grant", "lock.acquire") | having(trace, "lock.mode"), "lock.mode")
         and all_or_none(trace, grants, "lock.timestamp")
         and all_or_none(trace, trace.named("lock.accept"), "lock.token")
         and not (stops(trace) & events).any()
-    )  # fmt: skip
+    )
 
 
 def _rows(piece: Trace) -> Bool:

@@ -129,8 +129,15 @@ def _excused_readings(clocks: HybridClocks) -> Bool:
 
 CUTS = (
     InTime(
-        "by time, with the last timestamps", tuple(CHECKS), columns=STAMPS, fits=lambda sample: has_ids(sample.trace),
-        closes_gaps=False, agree=(Assumed.CONVENTION,), contingent=BY_CONVENTION, carry=_carry, forgets_messages=True,
+        "by time, with the last timestamps",
+        tuple(CHECKS),
+        columns=STAMPS,
+        fits=lambda sample: has_ids(sample.trace),
+        closes_gaps=False,
+        agree=(Assumed.CONVENTION,),
+        contingent=BY_CONVENTION,
+        carry=_carry,
+        forgets_messages=True,
     ),
     Cut("in one part, using only timestamps and messages", tuple(CHECKS), columns=STAMPS, closes_gaps=False),
-)  # fmt: skip
+)

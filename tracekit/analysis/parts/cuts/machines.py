@@ -63,7 +63,10 @@ CUTS = (
     Cut("in one part, using only Zab's leaders", ("zab.one-leader",), lambda piece: piece.named("zab.lead"), ZAB),
     # Neighbors in one log are compared with those in another, so no column keeps both together.
     Cut(
-        "in one part, using only Zab's logs", ("zab.*",), lambda piece: piece.named("zab.log", "zab.snapshot"), ZAB,
+        "in one part, using only Zab's logs",
+        ("zab.*",),
+        lambda piece: piece.named("zab.log", "zab.snapshot"),
+        ZAB,
         needs_all_sends=True,
     ),
-)  # fmt: skip
+)

@@ -86,19 +86,31 @@ STAMPS = columns("lamport", "vclock", "carried.*", "hlc.*")
 
 CUTS = (
     InTime(
-        "by time, with the messages in flight", ("channel.*",), _sends_and_receives, CONTENTS,
-        lambda sample: has_ids(sample.trace), carry=_carry, forgets_messages=True,
+        "by time, with the messages in flight",
+        ("channel.*",),
+        _sends_and_receives,
+        CONTENTS,
+        lambda sample: has_ids(sample.trace),
+        carry=_carry,
+        forgets_messages=True,
     ),
     # It finds what windows have forgotten, but cannot see that several messages form a cycle.
     ByColumn(
-        "by message", ("channel.delivery",), _sends_and_receives, CONTENTS, lambda sample: has_ids(sample.trace),
-        proves=False, label=lambda piece, final: Labels(labels_of(piece, "message")),
+        "by message",
+        ("channel.delivery",),
+        _sends_and_receives,
+        CONTENTS,
+        lambda sample: has_ids(sample.trace),
+        proves=False,
+        label=lambda piece, final: Labels(labels_of(piece, "message")),
     ),
     Cut(
-        "in one part, using only the messages", ("channel.*",),
-        lambda piece: _sends_and_receives(piece) | piece.is_kind(Kind.FAULT), CONTENTS,
+        "in one part, using only the messages",
+        ("channel.*",),
+        lambda piece: _sends_and_receives(piece) | piece.is_kind(Kind.FAULT),
+        CONTENTS,
     ),
     Cut("in one part, using only timestamps and messages", ("channel.causal-order",), columns=STAMPS),
     Cut("in one part, using only times and messages", ("clock.physical", "timing.synchrony"), columns=CONTENTS),
     Cut("in one part, using only times, messages and faults", ("theory.system-model",), columns=columns("fault.*")),
-)  # fmt: skip
+)

@@ -28,8 +28,13 @@ def _fits(sample: Execution) -> bool:
 
 CUTS = (
     ByColumn(
-        "by partition", ("partition.*",), of_domain("partition"), FIELDS, _fits, needs_all_sends=True,
+        "by partition",
+        ("partition.*",),
+        of_domain("partition"),
+        FIELDS,
+        _fits,
+        needs_all_sends=True,
         label=by("partition.name", _shared),
     ),
     Cut("in one part, using only partitions and messages", ("partition.*",), columns=FIELDS),
-)  # fmt: skip
+)

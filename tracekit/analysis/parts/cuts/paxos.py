@@ -42,8 +42,9 @@ CUTS = (
     ),
     # A value that is submitted for any instance goes to every part, and only this rule needs it.
     _by_instance(
-        "by instance, with the submitted values", ("paxos.validity",),
+        "by instance, with the submitted values",
+        ("paxos.validity",),
         label=by("paxos.instance", partial(_for_all_instances, names=(*STEPS, "paxos.submit"))),
     ),
     Cut("in one part, using only Paxos and messages", ("paxos.*",), columns=FIELDS),
-)  # fmt: skip
+)

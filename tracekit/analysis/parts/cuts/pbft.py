@@ -37,9 +37,11 @@ def _cut(name: str, checks: tuple[str, ...], names: tuple[str, ...], column: str
 
 CUTS = (
     _cut(
-        "by sequence number", ("pbft.agreement", "pbft.equivocation", "pbft.*-certificate", "pbft.checkpoint"),
-        OF_SEQUENCES, "pbft.sequence",
+        "by sequence number",
+        ("pbft.agreement", "pbft.equivocation", "pbft.*-certificate", "pbft.checkpoint"),
+        OF_SEQUENCES,
+        "pbft.sequence",
     ),
     _cut("by request", ("pbft.validity", "pbft.view-change"), OF_REQUESTS, "pbft.digest"),
     Cut("in one part, using only PBFT's events", ("pbft.*",), of_domain("pbft"), FIELDS, needs_all_sends=True),
-)  # fmt: skip
+)

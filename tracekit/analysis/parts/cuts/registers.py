@@ -69,9 +69,12 @@ def carry_registers(window: Window) -> Carry:
     old = time[~window.new]
     late = window.new[operations.row] & (time[operations.row] < (old[-horizon:].min() if len(old) else BEGINNING))
     return Carry(
-        rows_of(keep) | recent, is_fresh, {OPERATIONS: rows_of(late) | _answers_given_up(window)}, rows_of(spare),
+        rows_of(keep) | recent,
+        is_fresh,
+        {OPERATIONS: rows_of(late) | _answers_given_up(window)},
+        rows_of(spare),
         retract={"*": None} if late.any() else {},
-    )  # fmt: skip
+    )
 
 
 def _answers_given_up(window: Window) -> Bool:

@@ -29,12 +29,16 @@ def _fits(sample: Execution) -> bool:
     s = sample.derive(Snapshots)
     messages = trace.is_kind(Kind.SEND) & ~s.own[s.positions]
     return (
-        ids is not None and ids.texts is None and has_ids(trace) and bool(has_total)
-        and bool(having(trace, "snapshot.outgoing").any()) and "snapshot.process" not in trace
+        ids is not None
+        and ids.texts is None
+        and has_ids(trace)
+        and bool(has_total)
+        and bool(having(trace, "snapshot.outgoing").any())
+        and "snapshot.process" not in trace
         and bool(ids.present[trace.named(RECORD, MARKER, CHANNEL_STATE)].all())
         and not (having(trace, "snapshot.outgoing") & ids.present).any()
         and all_or_none(trace, messages, "snapshot.item", "snapshot.value")
-    )  # fmt: skip
+    )
 
 
 def _carry(window: Window) -> Carry:
@@ -98,8 +102,13 @@ CUTS = (
     # Any two snapshots may be compared, so they must stay in one part.
     Cut(f"{ONE_PART}, with vector clocks", ("snapshot.consistent",), columns=columns("snapshot.*", "vclock")),
     InTime(
-        "by time, with the unfinished snapshots", ("snapshot.*",), columns=FIELDS, fits=_fits, carry=_carry,
-        forgets_messages=True, needs_all_sends=True,
+        "by time, with the unfinished snapshots",
+        ("snapshot.*",),
+        columns=FIELDS,
+        fits=_fits,
+        carry=_carry,
+        forgets_messages=True,
+        needs_all_sends=True,
     ),
     Cut(ONE_PART, ("snapshot.*",), columns=FIELDS),
-)  # fmt: skip
+)

@@ -25,11 +25,18 @@ def _steps_and_calls(piece: Trace) -> Bool:
 
 CUTS = (
     ByColumn(
-        "by watch", ("watch.unique", "watch.ordered", "watch.atomic", "watch.filter"), _steps, columns("watch.*"),
-        needs_all_sends=True, label=_label,
+        "by watch",
+        ("watch.unique", "watch.ordered", "watch.atomic", "watch.filter"),
+        _steps,
+        columns("watch.*"),
+        needs_all_sends=True,
+        label=_label,
     ),
     Cut(
-        "in one part, using only watches and operations", ("watch.*",), _steps_and_calls,
-        columns("watch.*", "op", "f", "key", "value", "history.*"), needs_all_sends=True,
+        "in one part, using only watches and operations",
+        ("watch.*",),
+        _steps_and_calls,
+        columns("watch.*", "op", "f", "key", "value", "history.*"),
+        needs_all_sends=True,
     ),
-)  # fmt: skip
+)

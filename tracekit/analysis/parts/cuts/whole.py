@@ -19,9 +19,17 @@ ELECTION_EVENTS = (
     "raft.become_candidate", "raft.become_pre_candidate", "raft.become_follower", "raft.init", "raft.bootstrap",
 )  # fmt: skip
 _of_elections = columns(
-    *ROLE_FIELDS, "raft.group", CLUSTER, *CONFIGURATIONS, "raft.message_*", "paxos.ballot", "pbft.view", "zab.epoch",
-    "lock.*", "fault.process",
-)  # fmt: skip
+    *ROLE_FIELDS,
+    "raft.group",
+    CLUSTER,
+    *CONFIGURATIONS,
+    "raft.message_*",
+    "paxos.ballot",
+    "pbft.view",
+    "zab.epoch",
+    "lock.*",
+    "fault.process",
+)
 
 
 def _records_crashes(sample: Execution) -> bool:

@@ -165,8 +165,9 @@ def _describe_stale_read(order: CausalOrder, read: int, write: int) -> Violation
     saw = history.did(of[read])
     who = history.who(of[write])
     if source == write:
-        return builder.pair("CyclicCO", f"{saw}, but {who} did not write it until later.", [(read, write)],
-                          [(write, read, READS_FROM)])  # fmt: skip
+        return builder.pair(
+            "CyclicCO", f"{saw}, but {who} did not write it until later.", [(read, write)], [(write, read, READS_FROM)]
+        )
     known = "it had already" if who == history.who(of[read]) else f"it already knew that {who} had"
     if source < 0:
         text = f"{saw}, but {known} written {history.value(of[write])}."

@@ -53,9 +53,11 @@ def sequential(history: SessionHistory, options: Options) -> SessionFindings:
     if outcome.exhausted:
         return SessionFindings((partial(_describe_exhaustion, chains, outcome),), 1, method=method)
     facts = {
-        "states": outcome.states, "longest": outcome.longest, "rounds": saturated.rounds,
+        "states": outcome.states,
+        "longest": outcome.longest,
+        "rounds": saturated.rounds,
         "stopped_at": _blocked_operations(chains, outcome),
-    }  # fmt: skip
+    }
     reasons = (_why_given_up(chains, outcome),)
     tried = _advice(history, outcome, options)
     return SessionFindings(reasons=reasons, tried=tried, method=method, facts=facts)
@@ -98,8 +100,9 @@ def _why_given_up(chains: Chains, outcome: Outcome) -> Statement:
     """Says why the search gave up and how far it got."""
     history = chains.history
     sessions = chains.history.sessions
-    sizes = listed([count(len(sessions), "operation"), count(sessions.count, "client"),
-                    count(len(sessions.names), "key")])  # fmt: skip
+    sizes = listed(
+        [count(len(sessions), "operation"), count(sessions.count, "client"), count(len(sessions.names), "key")]
+    )
     waiting = listed([history.name(chains.operation[u]) for u in outcome.stopped[:MAX_SHOWN]])
     assert outcome.reason is not None, "the search gave up"
     return outcome.reason.reworded(

@@ -158,10 +158,25 @@ class Search:
                 self.kernels = kernels("interleaving", work=WORK_PER_TURN)
             before = int(self.progress[interleaving.STEPS])
             ended: int = self.kernels.run(
-                self.chains.starts, self.chains.nodes, self.steps, *self.lists, self.ranks[turn % 2], self.open_keys,
-                self.is_open_key, self.cursor, self.current, self.pending, self.hidden, self.order, self.branches,
-                self.states, self.table, self.reached, self.progress, min(left, self.at_once),
-            )  # fmt: skip
+                self.chains.starts,
+                self.chains.nodes,
+                self.steps,
+                *self.lists,
+                self.ranks[turn % 2],
+                self.open_keys,
+                self.is_open_key,
+                self.cursor,
+                self.current,
+                self.pending,
+                self.hidden,
+                self.order,
+                self.branches,
+                self.states,
+                self.table,
+                self.reached,
+                self.progress,
+                min(left, self.at_once),
+            )
             taken = int(self.progress[interleaving.STEPS]) - before
             budget.take(SETUP_STEPS + taken * interleaving.TRIED * self.chains.count // 2)
             if ended == interleaving.FULL and len(self.states) < self.most_states:

@@ -34,7 +34,10 @@ def final_values(history: SessionHistory, final: FinalReads, key: int, lagging: 
         cells[column] = {"text": history.answer(read), "event": history.event(read), "wrong": wrong}
     values = dict.fromkeys(str(cell["text"]) for cell in cells.values())
     return {
-        "picture": "table", "title": f"The final values of {name}", "columns": list(cells), "rows": {name: cells},
+        "picture": "table",
+        "title": f"The final values of {name}",
+        "columns": list(cells),
+        "rows": {name: cells},
         "note": "Replicas may differ while writes propagate. Once writes stop, all must converge on one written value.",
         "colours": {text: number for number, text in enumerate(values)},
-    }  # fmt: skip
+    }

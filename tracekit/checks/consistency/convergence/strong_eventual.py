@@ -90,10 +90,17 @@ def _nothing_else(execution: Execution) -> bool:
 
 
 @rule(
-    Replicas, "consistency.strong-eventual", "compared state", "replica.update", "replica.digest", domain="replica",
-    applies=lambda execution: bool(execution.trace.named(STATE).any()), measured=True, method="states by delivered set",
+    Replicas,
+    "consistency.strong-eventual",
+    "compared state",
+    "replica.update",
+    "replica.digest",
+    domain="replica",
+    applies=lambda execution: bool(execution.trace.named(STATE).any()),
+    measured=True,
+    method="states by delivered set",
     decides=_nothing_else,
-)  # fmt: skip
+)
 def strong_eventual(replicas: Replicas) -> Finding:
     """Replicas that have received the same updates are in the same state."""
 
@@ -122,7 +129,13 @@ def strong_eventual(replicas: Replicas) -> Finding:
     )
     why = Statement(Why.EVENTS_MISSING, "its digest or an earlier delivery is not recorded")
     return one(
-        "digest", per=("delivered",), of=replicas.states, describe=describe, examined=compared,
-        undecided=replicas.unclear, why=why,
-        reasons=() if compared or len(replicas.unclear) else (alone,), facts={"deliveries": len(replicas.deliveries)},
-    )  # fmt: skip
+        "digest",
+        per=("delivered",),
+        of=replicas.states,
+        describe=describe,
+        examined=compared,
+        undecided=replicas.unclear,
+        why=why,
+        reasons=() if compared or len(replicas.unclear) else (alone,),
+        facts={"deliveries": len(replicas.deliveries)},
+    )

@@ -161,10 +161,18 @@ class Staleness:
         of_first = _begins(source, len(order))
         module = kernels("atomicity", work=8 * (len(order) + len(source)))
         outcome: int = module.is_atomic(
-            k, _begins(key, keys), _begins(read_key, keys), start[order], done[order],
-            order_by(-key[order], done[order])[::-1], begun[by_start], source, of_first,
-            order_by(source), MAX_STEPS * (len(order) + len(source)),
-        )  # fmt: skip
+            k,
+            _begins(key, keys),
+            _begins(read_key, keys),
+            start[order],
+            done[order],
+            order_by(-key[order], done[order])[::-1],
+            begun[by_start],
+            source,
+            of_first,
+            order_by(source),
+            MAX_STEPS * (len(order) + len(source)),
+        )
         return outcome
 
 
@@ -242,9 +250,14 @@ def _behind(
     by_done = order_by(done[order])
     count = np.zeros(len(stale), np.int64)
     kernels("staleness", work=2 * len(sessions)).versions_between(
-        _later(done[order[by_done]], skew), by_done, begun[by_moment], first[by_moment], last[by_moment], count,
+        _later(done[order[by_done]], skew),
+        by_done,
+        begun[by_moment],
+        first[by_moment],
+        last[by_moment],
+        count,
         len(order),
-    )  # fmt: skip
+    )
     versions[by_moment] = count
     return versions, replaced_by
 

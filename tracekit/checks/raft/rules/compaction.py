@@ -20,11 +20,14 @@ from tracekit.results import Violation
 
 
 @raft_rule(
-    "raft.snapshot-safety", "snapshot", "raft.snapshot_index", COMMIT,
+    "raft.snapshot-safety",
+    "snapshot",
+    "raft.snapshot_index",
+    COMMIT,
     applies=occurs(("raft.snapshot_index",), "raft.take_snapshot"),
     method="each snapshot against the commit indexes before it, committed entries and other snapshots",
     reads=("raft.snapshot_*", "raft.apply_index", "raft.apply_term"),
-)  # fmt: skip
+)
 def snapshot_safety(raft: Raft) -> Finding:
     """7: a snapshot replaces committed entries; Figure 13, receiver rules 6 to 8."""
     snapshots = raft.snapshots
@@ -76,11 +79,12 @@ def snapshot_safety(raft: Raft) -> Finding:
             shows = f"has a different state after entry {index}"
             why = f"but {raft.name(at)} {shows}"
         return raft.violation(
-            anomaly, f"{name} {'took' if taken else 'installed'} {what}, {why}.",
+            anomaly,
+            f"{name} {'took' if taken else 'installed'} {what}, {why}.",
             [*[(at, shows)] * (at >= 0), (position, f"{'takes' if taken else 'installs'} {what}")],
             facts={"process": name, "index": index, "term": term},
             rivals=[at] if anomaly in ("snapshots-differ", "snapshot-contradicts-log") else (),
-        )  # fmt: skip
+        )
 
     answers = np.where(np.logical_or.reduce(list(kinds.values())), NO, covered)
     return every(

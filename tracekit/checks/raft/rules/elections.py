@@ -118,9 +118,14 @@ def one_vote_per_term(raft: Raft) -> Finding:
 
     why = "it is a candidate in a term in which it votes for another server, but it may only be asking for pre-votes"
     return one(
-        "candidate", per=["term", "voter"], of=votes, describe=describe, certain=votes.stated, undecided=unclear,
+        "candidate",
+        per=["term", "voter"],
+        of=votes,
+        describe=describe,
+        certain=votes.stated,
+        undecided=unclear,
         why=Statement(Why.AMBIGUOUS, f"{why}, or be about to enter the next term (raft.role, raft.term)"),
-    )  # fmt: skip
+    )
 
 
 @raft_rule("raft.leader-quorum", "election", ROLE, VOTE, reads=())
@@ -154,11 +159,13 @@ def leader_quorum(raft: Raft) -> Finding:
         return raft.violation(
             "leader-without-quorum",
             f"{name} became leader of term {term} {elected}; it needs {group.needs(raft.names)}.",
-            [*((vote, f"votes for {name} in term {term}") for vote in raft.votes.at[given]),
-             (at, f"leads term {term} with {count(len(names), 'vote')} of {len(group.members)}")],
+            [
+                *((vote, f"votes for {name} in term {term}") for vote in raft.votes.at[given]),
+                (at, f"leads term {term} with {count(len(names), 'vote')} of {len(group.members)}"),
+            ],
             facts={"term": term, "leader": name, "votes": names, "needed": group.needed},
             missing=f"another server votes for {name} in term {term}" if len(names) + 1 == group.needed else "",
-        )  # fmt: skip
+        )
 
     if by_messages:
         why = Statement(Why.EVENTS_MISSING, "the votes are not recorded")

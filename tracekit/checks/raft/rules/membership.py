@@ -47,9 +47,14 @@ UNSAFE_CHANGES = {
 
 
 @raft_rule(
-    "raft.configuration-change", "change", "raft.entry_configurations", COMMIT, applies=MEMBERS_CHANGE,
-    method="each configuration that a leader appends against the one before it in its log", reads=(ROLE, *ENTRIES),
-)  # fmt: skip
+    "raft.configuration-change",
+    "change",
+    "raft.entry_configurations",
+    COMMIT,
+    applies=MEMBERS_CHANGE,
+    method="each configuration that a leader appends against the one before it in its log",
+    reads=(ROLE, *ENTRIES),
+)
 def configuration_change(raft: Raft) -> Finding:
     """6: the old and the new majority must not decide independently. Thesis 4.1: one change at a time."""
     voters = raft.voters
@@ -81,10 +86,12 @@ def configuration_change(raft: Raft) -> Finding:
             anomaly,
             f"{name}, leader of term {term}, changed the voters from {before} to {new} (entry {index}) "
             + why.format(last[case]),
-            [*((p, f"leads term {term}") for p in raft.took_lead(at) if p != at),
-             (at, f"appends entry {index}, configuration {new}; commit index {max(int(raft.commit[at]), 0)}")],
+            [
+                *((p, f"leads term {term}") for p in raft.took_lead(at) if p != at),
+                (at, f"appends entry {index}, configuration {new}; commit index {max(int(raft.commit[at]), 0)}"),
+            ],
             facts={"leader": name, "term": term, "index": index, "before": before},
-        )  # fmt: skip
+        )
 
     # A change that takes effect only when applied is itself an entry of the term, committed by the old voters.
     answers = np.minimum.reduce([alone, overlap, np.where((step == Change.SINGLE) & (not voters.late), own, YES)])
@@ -106,9 +113,13 @@ def _classify_change(old: Configuration, new: Configuration) -> Change:
 
 
 @raft_rule(
-    "raft.configuration-in-use", "decision", "raft.entry_configurations", "raft.voters", applies=MEMBERS_CHANGE,
+    "raft.configuration-in-use",
+    "decision",
+    "raft.entry_configurations",
+    "raft.voters",
+    applies=MEMBERS_CHANGE,
     reads=(ROLE, *ENTRIES),
-)  # fmt: skip
+)
 def configuration_in_use(raft: Raft) -> Finding:
     """6: a server always uses the latest configuration in its log, regardless of whether the entry is committed."""
     voters = raft.voters
@@ -140,11 +151,15 @@ def configuration_in_use(raft: Raft) -> Finding:
         return raft.violation(
             "wrong-configuration-in-use",
             f"{name} {did} with the voters {used}, but {but}",
-            [*((p, f"stores entry {index}, configuration {wanted}")
-               for p in (raft.logs.stored(node, raft.process[at]) if node > 0 else ())),
-             (at, f"{'leads' if at in won else 'commits'} with the voters {used}")],
+            [
+                *(
+                    (p, f"stores entry {index}, configuration {wanted}")
+                    for p in (raft.logs.stored(node, raft.process[at]) if node > 0 else ())
+                ),
+                (at, f"{'leads' if at in won else 'commits'} with the voters {used}"),
+            ],
             facts={"process": name, "term": term, "used": used, "in_log": wanted, "index": index},
-        )  # fmt: skip
+        )
 
     unstated = "" if stated else ", nor is when a new one takes effect (raft.effective)"
     return every(

@@ -36,9 +36,13 @@ from tracekit.results import Violation
 
 
 @raft_rule(
-    "raft.leader-append-only", "log entry", ROLE, LOG, method="log changes while leading",
+    "raft.leader-append-only",
+    "log entry",
+    ROLE,
+    LOG,
+    method="log changes while leading",
     reads=(ROLE, *ENTRIES, DIGESTS),
-)  # fmt: skip
+)
 def leader_append_only(raft: Raft) -> Finding:
     """5.3: a leader never overwrites or deletes entries in its log; it only appends new entries."""
     logs = raft.logs
@@ -57,11 +61,13 @@ def leader_append_only(raft: Raft) -> Finding:
             "leader-rewrote-log",
             f"{name} {f'replaced {what} in' if new else f'removed {what} from'} its own log while it led term {term}. "
             "A leader may only append.",
-            [*((p, f"leads term {term}") for p in raft.took_lead(at)),
-             *((p, f"stores {what}") for p in logs.stored(old, raft.process[at])),
-             (at, f"replaces it with {new}" if new else "removes it")],
+            [
+                *((p, f"leads term {term}") for p in raft.took_lead(at)),
+                *((p, f"stores {what}") for p in logs.stored(old, raft.process[at])),
+                (at, f"replaces it with {new}" if new else "removes it"),
+            ],
             facts={"leader": name, "term": term, "index": index},
-        )  # fmt: skip
+        )
 
     may_omit_entries = changes.at[~raft.flags(OBSERVED)[changes.at]]
     unstated = (raft.sections.having(may_omit_entries) & ~raft.sections.having(changes.at[changes.listed > 0])).any()
@@ -83,8 +89,12 @@ def leader_append_only(raft: Raft) -> Finding:
 
 
 @raft_rule(
-    "raft.truncate-on-conflict", "log change", LOG, method="removed entries against their replacements", reads=ENTRIES,
-)  # fmt: skip
+    "raft.truncate-on-conflict",
+    "log change",
+    LOG,
+    method="removed entries against their replacements",
+    reads=ENTRIES,
+)
 def truncate_on_conflict(raft: Raft) -> Finding:
     """Figure 2, AppendEntries, receiver 3: if an existing entry conflicts with a new one (same index but different
     terms), delete the existing entry and all that follow it."""
@@ -118,9 +128,13 @@ def truncate_on_conflict(raft: Raft) -> Finding:
 
 
 @raft_rule(
-    "raft.log-matching", "log entry", LOG, "raft.entry_terms",
-    method="one command and one predecessor for each index and term, over all logs ever held", reads=ENTRIES,
-)  # fmt: skip
+    "raft.log-matching",
+    "log entry",
+    LOG,
+    "raft.entry_terms",
+    method="one command and one predecessor for each index and term, over all logs ever held",
+    reads=ENTRIES,
+)
 def log_matching(raft: Raft) -> Finding:
     """5.3: if two entries in different logs have the same index and term, then they store the same command, and the
     logs are identical in all preceding entries."""
@@ -199,9 +213,13 @@ def commit_index_monotonic(raft: Raft) -> Finding:
 
 
 @raft_rule(
-    "raft.commit-stability", "log entry", COMMIT, LOG, method="log changes against the previous commit index",
+    "raft.commit-stability",
+    "log entry",
+    COMMIT,
+    LOG,
+    method="log changes against the previous commit index",
     reads=(*ENTRIES, DIGESTS),
-)  # fmt: skip
+)
 def commit_stability(raft: Raft) -> Finding:
     """5.3: committed entries are durable."""
     logs = raft.logs
@@ -232,9 +250,14 @@ def commit_stability(raft: Raft) -> Finding:
 
     shorter = (logs.index_of(logs.log[losses.at]) < committed) & (not logs.lag)  # Wrong whatever the log held before.
     return every(
-        losses, answer(False, shorter | logs.kept(losses.at)), describe, OTHER_CHANGES, certain=shorter,
-        examined=int(changes.listed[known >= 0].sum()), rests_on=logs.rests_on,
-    )  # fmt: skip
+        losses,
+        answer(False, shorter | logs.kept(losses.at)),
+        describe,
+        OTHER_CHANGES,
+        certain=shorter,
+        examined=int(changes.listed[known >= 0].sum()),
+        rests_on=logs.rests_on,
+    )
 
 
 @raft_rule("raft.commit-quorum", "commit", ROLE, COMMIT, LOG, reads=(ROLE, *ENTRIES))

@@ -55,12 +55,19 @@ def vote_up_to_date(raft: Raft) -> Finding:
             "vote-for-stale-candidate",
             f"{voter} voted for {candidate} in term {of}, although its own log is more up to date. Its log "
             f"{ends(*mine)}, and {candidate}'s {ends(*theirs)}. Such a leader may lack committed entries.",
-            [*[(last, f"its log {ends(*mine)}")] * int(last != at),
-             *[(shown, f"its log {ends(*theirs)}")] * int(shown != at),
-             (at, f"votes for {candidate} in term {of}, whose log {ends(*theirs)}")],
-            facts={"voter": voter, "candidate": candidate, "term": of, "voter_last": mine[::-1],
-                   "candidate_last": theirs[::-1]},
-        )  # fmt: skip
+            [
+                *[(last, f"its log {ends(*mine)}")] * int(last != at),
+                *[(shown, f"its log {ends(*theirs)}")] * int(shown != at),
+                (at, f"votes for {candidate} in term {of}, whose log {ends(*theirs)}"),
+            ],
+            facts={
+                "voter": voter,
+                "candidate": candidate,
+                "term": of,
+                "voter_last": mine[::-1],
+                "candidate_last": theirs[::-1],
+            },
+        )
 
     why = Statement(
         Why.FIELD_MISSING,
@@ -70,9 +77,14 @@ def vote_up_to_date(raft: Raft) -> Finding:
 
 
 @raft_rule(
-    "raft.commit-current-term", "commit", ROLE, COMMIT, LOG,
-    method="term of the entry at each new commit index of a leader", reads=(ROLE, *ENTRIES),
-)  # fmt: skip
+    "raft.commit-current-term",
+    "commit",
+    ROLE,
+    COMMIT,
+    LOG,
+    method="term of the entry at each new commit index of a leader",
+    reads=(ROLE, *ENTRIES),
+)
 def commit_current_term(raft: Raft) -> Finding:
     """5.4.2: only log entries from the leader's current term are committed by counting replicas."""
     commits = raft.logs.commits.by("term")
@@ -113,9 +125,13 @@ def commit_current_term(raft: Raft) -> Finding:
 
 
 @raft_rule(
-    "raft.leader-completeness", "term", COMMIT, LOG,
-    method="committed logs by term against each leader's first log", reads=(ROLE, *ENTRIES),
-)  # fmt: skip
+    "raft.leader-completeness",
+    "term",
+    COMMIT,
+    LOG,
+    method="committed logs by term against each leader's first log",
+    reads=(ROLE, *ENTRIES),
+)
 def leader_completeness(raft: Raft) -> Finding:
     """5.4: if an entry is committed in a term, it is present in the logs of the leaders of all higher terms."""
     logs = raft.logs
@@ -143,11 +159,19 @@ def leader_completeness(raft: Raft) -> Finding:
             "committed-entry-missing",
             f"{name}, leader of term {term}, lacks {what}{instead}. {raft.name(knew)} knew that entry to be committed "
             f"in term {before}, and every later leader must have it.",
-            [(logs.writer(entry), f"stores {what}"), (knew, f"commits up to {raft.commit[knew]}, in term {before}"),
-             (at, f"leads term {term} without {what}")],
-            facts={"leader": name, "term": term, "index": index, "committed_by": raft.name(knew),
-                   "committed_in": before},
-        )  # fmt: skip
+            [
+                (logs.writer(entry), f"stores {what}"),
+                (knew, f"commits up to {raft.commit[knew]}, in term {before}"),
+                (at, f"leads term {term} without {what}"),
+            ],
+            facts={
+                "leader": name,
+                "term": term,
+                "index": index,
+                "committed_by": raft.name(knew),
+                "committed_in": before,
+            },
+        )
 
     return every(
         leaders,
@@ -183,8 +207,10 @@ def state_machine_safety(raft: Raft) -> Finding:
         if which == "term":
             texts = [f"of term {term}" for term in pair.term]
         else:
-            texts = [f"with command {raft.value(column, a) if applied else raft.logs.digest(e)}"
-                     for a, e in zip(pair.at, pair.entry, strict=True)]  # fmt: skip
+            texts = [
+                f"with command {raft.value(column, a) if applied else raft.logs.digest(e)}"
+                for a, e in zip(pair.at, pair.entry, strict=True)
+            ]
         did, does = ("applied", "applies") if applied else ("committed", "commits")
         return raft.violation(
             f"different-entries-{did}",
@@ -200,10 +226,18 @@ def state_machine_safety(raft: Raft) -> Finding:
     else:
         reasons = raft.merely_counts("raft.apply_digest", "raft.apply_index")
     return one(
-        "term", "command", per=["group", "index"], of=entries,
-        among=(raft.process[entries.at], "index") if applied else None, describe=describe, examined=len(entries),
-        certain=np.full(len(entries), applied), rests_on=() if applied else raft.logs.rests_on,
-        reasons=reasons, unit=f"{'applied' if applied else 'committed'} entry",
-        method="entries applied, by index" if applied
+        "term",
+        "command",
+        per=["group", "index"],
+        of=entries,
+        among=(raft.process[entries.at], "index") if applied else None,
+        describe=describe,
+        examined=len(entries),
+        certain=np.full(len(entries), applied),
+        rests_on=() if applied else raft.logs.rests_on,
+        reasons=reasons,
+        unit=f"{'applied' if applied else 'committed'} entry",
+        method="entries applied, by index"
+        if applied
         else "committed entries, by index, since no applied entries can be compared",
-    )  # fmt: skip
+    )

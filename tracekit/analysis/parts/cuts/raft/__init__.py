@@ -122,20 +122,38 @@ def _records_changes_at_receipts(sample: Execution) -> bool:
 
 CUTS = (
     InTime(
-        "by time, with the ends of the logs", ("raft.*",), _without_calls, _columns, _fits_windows, carry=_carry,
-        forgets_messages=True, needs_all_sends=True,
+        "by time, with the ends of the logs",
+        ("raft.*",),
+        _without_calls,
+        _columns,
+        _fits_windows,
+        carry=_carry,
+        forgets_messages=True,
+        needs_all_sends=True,
     ),
     ByColumn(
-        "by log index", ("raft.state-machine-safety",), lambda piece: having(piece, APPLIED), _index_columns,
-        _compares_applied, label=_label_by_index,
+        "by log index",
+        ("raft.state-machine-safety",),
+        lambda piece: having(piece, APPLIED),
+        _index_columns,
+        _compares_applied,
+        label=_label_by_index,
     ),
     ByColumn(
-        "by log index", ("raft.snapshot-safety",), lambda piece: having(piece, APPLIED, SNAPSHOT), _index_columns,
-        _is_one_group, proves=False, label=_label_by_index,
+        "by log index",
+        ("raft.snapshot-safety",),
+        lambda piece: having(piece, APPLIED, SNAPSHOT),
+        _index_columns,
+        _is_one_group,
+        proves=False,
+        label=_label_by_index,
     ),
     Cut(
-        "in one part, using only the servers' changes", ("raft.configuration-*",), _without_heartbeats,
-        lambda sample: _columns(sample) - {"message"}, _records_changes_at_receipts,
+        "in one part, using only the servers' changes",
+        ("raft.configuration-*",),
+        _without_heartbeats,
+        lambda sample: _columns(sample) - {"message"},
+        _records_changes_at_receipts,
     ),
     Cut("in one part, using only Raft's events", ("raft.*",), _without_calls, _columns, _ignores_vector_clocks),
-)  # fmt: skip
+)

@@ -109,9 +109,14 @@ BY_ORDER = (*rules("leader-quorum", "commit-quorum"), SNAPSHOTS)
 RECEIPTS = Forgotten(
     "the messages that it had received",
     exempt=(
-        *NOT_ABOUT_ENTRIES, *OWN_LOG, *CONFIGURATIONS, *rules("vote-up-to-date", "commit-current-term"), MATCHING,
-        COMPLETENESS, MACHINES,
+        *NOT_ABOUT_ENTRIES,
+        *OWN_LOG,
+        *CONFIGURATIONS,
+        *rules("vote-up-to-date", "commit-current-term"),
+        MATCHING,
+        COMPLETENESS,
+        MACHINES,
     ),
     may_explain=BY_ORDER,
-)  # fmt: skip
+)
 OTHER_GROUP = Forgotten("another Raft group")

@@ -166,10 +166,12 @@ class LogEnds:
         commits = handover.changes(raft.commit)
         index = raft.numbers("raft.message_index")
         handover.keep_with_future(
-            self.moves & (np.maximum(self.end, raft.before(self.end)) > low), handover.latest(self.moves),
+            self.moves & (np.maximum(self.end, raft.before(self.end)) > low),
+            handover.latest(self.moves),
             commits & handover.kept & (raft.commit > low),
-            handover.peaks(raft.commit), handover.peaks(raft.known_commit),
-        )  # fmt: skip
+            handover.peaks(raft.commit),
+            handover.peaks(raft.known_commit),
+        )
         falls = commits & (raft.commit < raft.before(raft.commit))
         handover.keep(handover.latest(commits), handover.latest(falls), handover.peaks(self.end))
         acks = raft.named(*(f"{name}_response" for name in CARRY_ENTRIES)) & raft.kind(Kind.RECEIVE)
